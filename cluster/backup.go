@@ -169,3 +169,17 @@ func (n *Node) runBarriers(slots []object.Slot) []*Call {
 	n.Finish(calls)
 	return calls
 }
+
+// AppliedBefore returns a time before which this node has stored all writes that it has stamped or voted for, unless they were aborted.
+// It is 0 while a register is unreadable.
+func (n *Node) AppliedBefore() object.HLC {
+	before := n.clock.Read()
+	n.partitions.everyLocked(func(p *partition) {
+		if !p.open.Load() || p.core.RegisterLost() {
+			before = 0
+		} else if oldest := p.core.OldestEntry(); oldest != 0 {
+			before = min(before, oldest)
+		}
+	})
+	return before
+}

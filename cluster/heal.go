@@ -27,6 +27,7 @@ type healer struct {
 	view       *view.View
 	partitions partitionTable
 	store      ScrubStore
+	outbox     *outbox.Outbox // may be nil
 	log        *slog.Logger
 }
 
@@ -94,6 +95,9 @@ func (h *healer) healHints(span object.Span) (done bool, err error) {
 // healOutbox gives up damaged records. In a cluster, the other replicas deliver their copies.
 func (h *healer) healOutbox(span object.Span) (done bool, err error) {
 	defer lockAll(h.partitions)()
+	if h.outbox != nil {
+		h.outbox.Archive.NoteDamage()
+	}
 	if err := h.store.Lose(span, nil); err != nil {
 		return false, err
 	}

@@ -184,7 +184,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.multiReads, n.courier = multislot.NewReader(n.replica.Replicas, &n.hedger, o.HasRoom), multislot.NewCourier(n.replica.Replicas)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, o.Sizes.Walks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
-	n.healer = healer{view: v, partitions: n.partitions, store: n.store, log: n.log}
+	n.healer = healer{view: v, partitions: n.partitions, store: n.store, outbox: n.outbox, log: n.log}
 	n.pubsub = pubsub.New(pubsub.Options{
 		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },

@@ -68,6 +68,10 @@ func backupSettings() []Setting {
 			codec: textCodec(KindPath, "the path of a file", func(c *Config) *string { return &c.BackupKeyFile },
 				func(text string) (string, bool) { return text, !strings.ContainsRune(text, 0) && !hasPrivateKey(text) }),
 		}, {
+			Name: "backup.continuous", Group: groupBackup, Runtime: true, Ring: true,
+			Doc:   "Upload every write to `backup.to`, so that a backup can be [restored to any later time](backup.md#restore-to-any-second).",
+			codec: boolean(func(c *Config) *bool { return &c.BackupContinuous }),
+		}, {
 			Name: "backup.endpoint", Group: groupBackup, Secret: true, Private: true,
 			Doc:   "URL of the S3 server. Not set: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",
 			codec: s3Endpoint(func(c *Config) *string { return &c.BackupEndpoint }),

@@ -141,6 +141,7 @@ type Config struct {
 	OutboxMaxBytes int64
 
 	BackupTo           string // see BackupLocation; empty: backups stay in Dir
+	BackupContinuous   bool
 	BackupEndpoint     string // URL of the S3 server; empty: from the environment, or Amazon's
 	BackupRegion       string
 	BackupCA           string // PEM file

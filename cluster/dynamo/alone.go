@@ -11,7 +11,9 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/route/progress"
 )
 
@@ -55,12 +57,14 @@ func (dp *dispatcher) runAlone(r *request.Call, reads *object.ReadSet) {
 	}
 	if stamp.Node != 0 {
 		c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys[:len(reads.Keys)], Flush: reads.Flush, Stamp: stamp}
-		c.Write, c.Record = rows.Write{Scratch: &r.Steps, Once: true}, r.Exec.Record
+		c.Write = rows.Write{Scratch: &r.Steps, Once: true}
 		if dp.Alone {
 			c.Write.Purge = lastTick(stamp, reads)
 		}
-		r.Steps.Out, _ = dp.StoreChange(&c, r.Steps.Out[:0], nil)
-		storedHere(r, dp.Env)
+		archived := archivedRowsOf(dp.Env, stamp, reads)
+		archived.add(&c)
+		r.Steps.Out, _ = dp.StoreChange(&c, nil, r.Steps.Out[:0], nil)
+		storedHere(r, dp.Env, &archived)
 	}
 	dp.ops.Answer(r, nil, dp.Out.Applied)
 }
@@ -108,8 +112,49 @@ func (dp *dispatcher) runHere(r *request.Call, reads *object.ReadSet, load func(
 	}
 }
 
-// storedHere lets the batch of a partition report the operation of runHere as stored.
-func storedHere(r *request.Call, en *local.Env) {
+// archivedRows is the archive's record of a write that sends no message. The zero value collects nothing.
+type archivedRows struct {
+	id      outbox.ID
+	payload []byte
+}
+
+func archivedRowsOf(en *local.Env, stamp object.Stamp, reads *object.ReadSet) archivedRows {
+	if !en.Opts.Outbox.Archives() {
+		return archivedRows{}
+	}
+	last := lastTick(stamp, reads)
+	return archivedRows{outbox.ID{HLC: last, Node: stamp.Node}, outbox.BeginRows(last, 0)}
+}
+
+// add adds the changed rows. REQUIRES: they are not stored yet, because a standalone node then purges their tombstones.
+func (a *archivedRows) add(c *local.Change) {
+	if a.payload == nil {
+		return
+	}
+	var sent []wire.Row
+	for db := range c.Flush.All() {
+		sent = local.AppendDatabaseRow(sent, db, c.Stamp)
+	}
+	for i := range c.Keys {
+		k := &c.Keys[i]
+		if !rows.Changed(k) {
+			continue
+		}
+		var encoded []byte
+		if k.Row.Value.Unloaded != 0 { // an earlier record or the backup has the string
+			encoded = local.EncodeWithoutValue(&k.Row)
+		}
+		sent = local.AppendDirtyRows(sent, c.Refs[i], k, encoded)
+	}
+	a.payload = wire.AppendSlotRows(a.payload, c.Slot, sent)
+}
+
+// storedHere lets the batch of a partition have the records of the operation of runHere, and report it as stored.
+func storedHere(r *request.Call, en *local.Env, archived *archivedRows) {
+	en.StoreEvents(r.Exec.Record)
+	if archived.payload != nil {
+		en.Out.PutRange(outbox.Write(outbox.Archive, en.Opts.ID, archived.id, archived.payload))
+	}
 	en.Out.Ready.Sync = r.Linear()
 	en.Out.Stored(r.Op)
 }
@@ -171,17 +216,18 @@ func (j *Joint) Begin() {
 	if err != nil || stamp.Node == 0 {
 		return
 	}
+	archived := archivedRowsOf(&first.en, stamp, &reads)
 	r.Steps.Out = r.Steps.Out[:0]
 	for i := range reads.Keys {
 		c := local.Change{Slot: j.Slots[i], Refs: reads.Keys[i : i+1], Keys: r.Exec.View.Keys[i : i+1]}
 		c.Write = rows.Write{Scratch: &r.Steps, Index: i, Purge: lastTick(stamp, &reads)}
-		r.Steps.Out, _ = j.Partitions[j.Places[i]].en.StoreChange(&c, r.Steps.Out, nil)
+		archived.add(&c)
+		r.Steps.Out, _ = j.Partitions[j.Places[i]].en.StoreChange(&c, nil, r.Steps.Out, nil)
 	}
-	first.en.StoreRecord(r.Exec.Record)
-	storedHere(r, &first.en)
 	if reads.Flush != 0 {
-		j.flush(reads.Flush, stamp)
+		j.flush(reads.Flush, stamp, &archived)
 	}
+	storedHere(r, &first.en, &archived)
 	j.refuseIfUnread()
 }
 
@@ -295,11 +341,12 @@ func (j *Joint) load(reads *object.ReadSet) error {
 }
 
 // flush adds the tombstones of databases to the batches of all partitions.
-func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp) {
+func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp, archived *archivedRows) {
 	for i, p := range j.Partitions {
 		if j.Flushes != nil {
 			dbs = j.Flushes[i]
 		}
+		archived.add(&local.Change{Slot: p.en.Place.FirstSlot, Flush: dbs, Stamp: stamp})
 		for db := range uint8(object.DBCount) {
 			switch {
 			case dbs.Has(db) && j.DropsRows:

@@ -94,13 +94,7 @@ func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool
 	if a.omitsString(&k.Row) {
 		encoded = k.Row.AppendWithoutString(nil)
 	}
-	e.Rows = local.AppendKeyRow(e.Rows, ref, k, encoded)
-	for i := range k.Elements {
-		if k.Elements[i].Dirty() {
-			e.Rows = local.AppendElementRow(rows.RoomForOne(e.Rows), ref, &k.Elements[i])
-		}
-	}
-	e.Rows = local.AppendFillRows(e.Rows, ref, k)
+	e.Rows = local.AppendDirtyRows(e.Rows, ref, k, encoded)
 	if e.Rows = local.AppendDatabaseRow(e.Rows, ref.DB, k.Database); len(e.Rows) > wire.MaxRows {
 		return ErrTooLarge
 	}

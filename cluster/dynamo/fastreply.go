@@ -109,8 +109,8 @@ func mergeRow(f *FastPath, en *local.Env, m *wire.Write) bool {
 		return false
 	}
 	f.key[0] = row.Ref
-	c := local.Change{Slot: m.Slot, Refs: f.key[:], Keys: f.step.Local.View.Keys, Write: rows.Write{Scratch: s, Once: true}, Record: m.Record}
-	s.Out, _ = en.StoreChange(&c, s.Out[:0], nil)
+	c := local.Change{Slot: m.Slot, Refs: f.key[:], Keys: f.step.Local.View.Keys, Write: rows.Write{Scratch: s, Once: true}}
+	s.Out, _ = en.StoreChange(&c, m, s.Out[:0], nil)
 	f.key[0].Name = nil
 	return true
 }

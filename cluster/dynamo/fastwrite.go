@@ -140,8 +140,8 @@ func (w *fastWrite) evaluate(en *local.Env, r *request.Call, reads *object.ReadS
 	m := &w.sent
 	m.Slot, m.Reason, m.Stamp, m.Last, m.Record = r.Slot, wire.ReasonClient, stamp, stamp.HLC, r.Exec.Record
 	en.Opts.Outbox.Replicating(m.Record)
-	c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys, Write: rows.Write{Scratch: &r.Steps}, Record: m.Record}
-	w.bytes, _ = en.StoreChange(&c, w.bytes, func(_ int, stored []byte) { m.Rows = local.AppendKeyRow(w.row[:0], ref, k, stored) })
+	c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys, Write: rows.Write{Scratch: &r.Steps}}
+	w.bytes, _ = en.StoreChange(&c, m, w.bytes, func(_ int, stored []byte) { m.Rows = local.AppendKeyRow(w.row[:0], ref, k, stored) })
 	m.Tell, m.Guarded, m.Frees = true, true, !r.Exec.AddsData()
 	w.changes = append(w.change[:0], mutation.Changes...)
 	return true

@@ -105,9 +105,7 @@ func (rp *replica) appendDiffering(reply *wire.ReadReply, m *wire.Read, i int) e
 	k, asked := &rp.Local.View.Keys[i], &m.Keys[i]
 	var encoded []byte
 	if !asked.String.IsZero() && asked.String == k.Row.Value.Stamp {
-		rest := k.Row
-		rest.Value = object.Value{}
-		encoded = rest.AppendWireRow(nil)
+		encoded = local.EncodeWithoutValue(&k.Row)
 		local.SetSameString(reply, i, len(m.Keys))
 	} else if err := rp.Store.Key(k, m.Slot, asked.Ref).LoadString(&rp.Bufs); err != nil {
 		return err
@@ -184,7 +182,7 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 		}
 		err = rp.hints.Merge(m.For, m)
 		if m.Acks { // the hint may be the only copy of an acknowledged write
-			rp.StoreRecord(m.Record)
+			rp.StoreRecords(m)
 		}
 	case rp.Place.Self < 0:
 		rp.Stats.Refused++

@@ -123,21 +123,37 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 	return dynamo.ErrTooLarge
 }
 
-// addRecords gives each entry the events of its keys. The slot's primary owns the record, because it orders the other writes of these keys.
+// addRecords gives each entry what the readers of the outbox need.
 func (c *committer) addRecords() error {
+	if c.Options.AllHave(wire.FeatureLevel7) && c.Options.Outbox.Archives() {
+		cut, err := c.issue(0, 1) // the evaluation may have taken long
+		if err != nil {
+			return err
+		}
+		for _, p := range c.writers {
+			r := p.record()
+			r.Cut, r.Parts = cut.HLC, uint16(len(c.writers))
+		}
+	}
 	events, err := c.assembly.Events()
 	for i := range events {
 		l := c.keys[nameOf(events[i].Key)]
 		if l == nil || l.part.step == nil { // the command has changed nothing
 			continue
 		}
-		e := l.part.step.Entry
-		if e.Record == nil {
-			e.Record = &wire.Record{Stamp: e.Stamp, Owner: l.part.lender}
-		}
-		e.Record.Events = events[i].Append(e.Record.Events)
+		r := l.part.record()
+		r.Events = events[i].Append(r.Events)
 	}
 	return err
+}
+
+// record returns the record of a writer's entry, which it may create. The slot's primary owns it, because it orders the other writes of the keys.
+func (p *part) record() *wire.Record {
+	e := p.step.Entry
+	if e.Record == nil {
+		e.Record = &wire.Record{Stamp: e.Stamp, Owner: p.lender}
+	}
+	return e.Record
 }
 
 // delay returns how much longer than usual a prepared entry waits for its coordinator.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -69,6 +70,26 @@ func appendRow(dst []byte, r *Row) []byte {
 		dst = appendBytes(dst, r.Sub)
 	}
 	return appendBytes(dst, r.Bytes)
+}
+
+// AppendSlotRows appends each row behind its slot. Backups keep these bytes.
+func AppendSlotRows(dst []byte, slot object.Slot, rows []Row) []byte {
+	var s sizer
+	s.rows(rows)
+	dst = object.Grow(dst, s.n+2*len(rows))
+	for i := range rows {
+		dst = appendRow(binary.BigEndian.AppendUint16(dst, uint16(slot)), &rows[i])
+	}
+	return dst
+}
+
+// CutSlotRow reads the first row of AppendSlotRows. The row points into b.
+func CutSlotRow(b []byte) (row KeyedRow, rest []byte, _ error) {
+	r := reader{Reader: codec.NewReader(b, ErrMalformed)}
+	row.Slot = r.slot()
+	r.row(&row.Row)
+	rest = r.Rest()
+	return row, rest, r.Err()
 }
 
 // rows reads the rows, into one if that is given and there is one row.

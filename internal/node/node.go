@@ -355,7 +355,9 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Questions:         n.sentinel.prepare(cfg, n),
 	}
 	o.Now, o.Monotonic = clocks()
-	n.outbox.prepare(n, &o)
+	if err := n.outbox.prepare(cfg, n, &o); err != nil {
+		return nil, err
+	}
 	if cfg.TierLocation == "" { // a tier frees the disk by itself
 		o.CacheSpace = engine.NewCacheSpace(n.store)
 	}

@@ -14,19 +14,42 @@ var ErrFull = errors.New("outbox: the change feed is too far behind")
 // Outbox is the state in memory of a node's stored records. Any goroutine may call its methods, also with a partition's mutex held. A nil
 // Outbox makes no records.
 type Outbox struct {
-	Feed Section
+	Feed, Archive Section
 
+	archives atomic.Bool
+	skipped  atomic.Bool // see Skipped
+	retired  atomic.Bool // see SetRetired
 	filter   atomic.Pointer[Filter]
 	maxBytes atomic.Int64
 }
 
-// New returns the outbox of a starting node. No write of an earlier life has a stamp above ceiling. The feed is off.
+// New returns the outbox of a starting node. No write of an earlier life has a stamp above ceiling. Both readers are off.
 func New(self object.NodeID, ceiling object.HLC) *Outbox {
-	return &Outbox{Feed: Section{reader: Feed, self: self, doubtUntil: ceiling}}
+	return &Outbox{Feed: Section{reader: Feed, self: self, doubtUntil: ceiling}, Archive: Section{reader: Archive, self: self}}
 }
 
 // SetFilter turns the feed on, or off with nil.
 func (o *Outbox) SetFilter(f *Filter) { o.filter.Store(f) }
+
+// SetArchives turns the records for the archive on or off.
+func (o *Outbox) SetArchives(on bool) { o.archives.Store(on) }
+
+// Archives reports whether a write that is about to be stored gets a record for the archive.
+func (o *Outbox) Archives() bool {
+	if o == nil {
+		return false
+	}
+	if !o.archives.Load() && !o.skipped.Load() {
+		o.skipped.Store(true)
+	}
+	return o.archives.Load()
+}
+
+// Skipped reports whether Archives may have returned false since the start.
+func (o *Outbox) Skipped() bool { return o.skipped.Load() }
+
+// SetRetired says whether the repository knows that this node will archive nothing more.
+func (o *Outbox) SetRetired(retired bool) { o.retired.Store(retired) }
 
 // SetMaxBytes limits each section; 0 is no limit.
 func (o *Outbox) SetMaxBytes(n int64) { o.maxBytes.Store(n) }
@@ -95,14 +118,19 @@ func (o *Outbox) Stored(ws []object.Write) {
 
 // section returns nil for an unknown reader.
 func (o *Outbox) section(r Reader) *Section {
-	if r == Feed {
+	switch r {
+	case Feed:
 		return &o.Feed
+	case Archive:
+		return &o.Archive
 	}
 	return nil
 }
 
 // Empty reports whether the node is known to hold no record, so that it may leave the cluster.
-func (o *Outbox) Empty() bool { return o == nil || o.Feed.empty() }
+func (o *Outbox) Empty() bool {
+	return o == nil || o.Feed.empty() && (!o.archives.Load() || o.retired.Load() && o.Archive.empty())
+}
 
 var errQuestion = errors.New("outbox: a question or an answer is malformed")
 

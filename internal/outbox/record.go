@@ -11,8 +11,11 @@ import (
 // Reader names a reader of the outbox. The values are stored, so they are permanent.
 type Reader uint8
 
-// Feed reads keyspace events.
-const Feed Reader = 1
+// The readers.
+const (
+	Feed    Reader = 1 // takes the keyspace events of a write
+	Archive Reader = 2 // takes its rows, for the continuous backup
+)
 
 // ID names a record by the stamp of its write. A node issues no reading of its clock twice.
 type ID struct {

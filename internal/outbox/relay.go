@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -73,10 +74,11 @@ const (
 
 // page is some neighbouring records of a queue.
 type page struct {
-	owner   object.NodeID
-	records []Record
-	fates   []fate
-	next    ID // the first record behind the page; its HLC is never if there is none
+	owner     object.NodeID
+	records   []Record
+	fates     []fate
+	discarded []Record
+	next      ID // the first record behind the page; its HLC is never if there is none
 }
 
 // DeliverOwn delivers a page of this node's own records. It stops before a write that is still replicating.
@@ -214,10 +216,11 @@ func (r *Relay) ask(p *page) (states []byte) {
 		question = appendID(question, p.records[i].ID)
 	}
 	states, err := r.Host.Ask(p.owner, question)
-	if err != nil || len(states) != len(p.records) {
+	if err != nil || len(states) != len(p.records)+positionLen {
 		return bytes.Repeat([]byte{stateUnknown}, len(p.records))
 	}
-	return states
+	r.Section.SetPosition(p.owner, binary.BigEndian.Uint64(states[len(p.records):]))
+	return states[:len(p.records)]
 }
 
 func (r *Relay) firstPage(owner object.NodeID) (*page, error) {
@@ -231,6 +234,7 @@ func (r *Relay) scan(owner object.NodeID, from ID) (*page, error) {
 		return p, nil
 	}
 	var damage error
+	firstDiscarded, lastDiscarded := r.Section.discards()
 	err := r.Host.Skim(r.key(owner, from), r.key(owner, ID{HLC: never}), func(key, row []byte, rowBytes int) bool {
 		_, _, id := ParseKey(key)
 		if len(p.records) >= r.Limits.PageRecords || size >= r.Limits.PageBytes {
@@ -238,10 +242,18 @@ func (r *Relay) scan(owner object.NodeID, from ID) (*page, error) {
 			return false
 		}
 		record := Record{ID: id, size: len(key) + rowBytes}
+		if size += record.size; firstDiscarded <= id.HLC && id.HLC <= lastDiscarded {
+			p.discarded = append(p.discarded, record)
+			return true
+		}
+		if len(p.discarded) > 0 { // a failed delivery must not hold up their deletion
+			p.next = id
+			return false
+		}
 		if row != nil && (owner == r.Section.self || owner == nobody) {
 			record.Payload, damage = payloadOf(bytes.Clone(row))
 		}
-		p.records, size = append(p.records, record), size+record.size
+		p.records = append(p.records, record)
 		return damage == nil
 	})
 	if err = errors.Join(err, damage); err != nil {
@@ -277,6 +289,9 @@ func (r *Relay) finish(p *page) (more bool, err error) {
 func (r *Relay) apply(p *page, kept *tally) error {
 	var removed tally
 	var deletions, orphans []object.Write
+	for _, record := range p.discarded {
+		p.records, p.fates = append(p.records, record), append(p.fates, remove)
+	}
 	for i := range p.records {
 		record := &p.records[i]
 		one := tally{records: 1, bytes: int64(record.size), first: record.HLC}

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 	"sync"
@@ -20,9 +21,10 @@ const (
 
 // Section describes the records that a node holds for one reader. Its memory does not grow with their number.
 type Section struct {
-	reader Reader
-	self   object.NodeID
-	bytes  atomic.Int64 // of all queues; written under mu
+	reader  Reader
+	self    object.NodeID
+	bytes   atomic.Int64 // of all queues; written under mu
+	damaged atomic.Bool  // see NoteDamage
 
 	mu         sync.Mutex
 	loaded     bool     // the queues include the records of earlier lives
@@ -32,6 +34,7 @@ type Section struct {
 	delivered  [2]map[ID]struct{} // own records: the latest, and those before them
 	count      int64              // of delivered records
 	waiters    []func()           // see NotifyIfEmpty
+	discarded  [2]object.HLC      // see Discard
 }
 
 // queue describes the records of one owner.
@@ -39,7 +42,8 @@ type queue struct {
 	owner object.NodeID
 
 	// guarded by Section.mu. A record that is stored twice counts twice, until a scan reaches the end of the queue.
-	old, fresh tally // the records from before the start of the latest scan, and the records since
+	old, fresh tally  // the records from before the start of the latest scan, and the records since
+	position   uint64 // see SetPosition
 }
 
 // tally sums up some records.
@@ -80,6 +84,7 @@ type Stats struct {
 	// Oldest is at most the stamp of the oldest record, and Undelivered is the same without the spare queues. Both are 0 if there is none.
 	Oldest, Undelivered object.HLC
 	Delivered           int64 // records since the start
+	Loaded              bool  // the figures include the records of earlier lives
 }
 
 // Stats returns the present figures.
@@ -93,7 +98,7 @@ func (s *Section) Stats() Stats {
 		}
 	}
 	orZero := func(h object.HLC) object.HLC { return h % never }
-	return Stats{Records: all.records, Bytes: all.bytes, Oldest: orZero(all.first), Undelivered: orZero(due.first), Delivered: s.count}
+	return Stats{Records: all.records, Bytes: all.bytes, Oldest: orZero(all.first), Undelivered: orZero(due.first), Delivered: s.count, Loaded: s.loaded}
 }
 
 func (s *Section) empty() bool {
@@ -241,10 +246,11 @@ func (s *Section) noteDelivered(records []Record) {
 
 // states answers for the IDs of a question.
 func (s *Section) states(ids []byte) []byte {
-	answer := make([]byte, len(ids)/idLen)
+	answer := make([]byte, len(ids)/idLen, len(ids)/idLen+positionLen)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first := s.queueLocked(s.self).all().first
+	own := s.queueLocked(s.self)
+	first := own.all().first
 	for i := range answer {
 		switch id := parseID(ids[i*idLen:]); {
 		case s.wasDeliveredLocked(id):
@@ -253,5 +259,46 @@ func (s *Section) states(ids []byte) []byte {
 			answer[i] = statePending
 		}
 	}
-	return answer
+	return binary.BigEndian.AppendUint64(answer, own.position)
 }
+
+const positionLen = 8
+
+// SetPosition notes how far the deliveries of an owner have got, in a unit of its sink. This node's own position goes into its answers.
+func (s *Section) SetPosition(owner object.NodeID, position uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queueLocked(owner).position = position
+}
+
+// Positions returns the known positions, by owner. This node has deleted spare records because of the deliveries up to there.
+func (s *Section) Positions() map[object.NodeID]uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := make(map[object.NodeID]uint64)
+	for _, q := range s.queues {
+		if q.position != 0 {
+			all[q.owner] = q.position
+		}
+	}
+	return all
+}
+
+// Discard makes the relay delete the records with some stamps, in place of those of the previous call. They do not count as delivered.
+func (s *Section) Discard(first, last object.HLC) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.discarded = [2]object.HLC{first, last}
+}
+
+func (s *Section) discards() (first, last object.HLC) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.discarded[0], s.discarded[1]
+}
+
+// NoteDamage says that the store is about to drop damaged records.
+func (s *Section) NoteDamage() { s.damaged.Store(true) }
+
+// TakeDamage reports whether NoteDamage was called since the previous call.
+func (s *Section) TakeDamage() bool { return s.damaged.Swap(false) }

@@ -115,7 +115,7 @@ func HasRows(op *inflight.Op, send []bool) bool {
 func (co *Coordinator) Show(now timing.Time, op *inflight.Op, send []bool) error {
 	if !HasRows(op, send) {
 		if op.Gather.Rows != nil {
-			co.storeView(op, op.Req.Exec.View.Keys, send, nil) // other replicas know more than this node
+			co.storeView(op, op.Req.Exec.View.Keys, send, new(wire.Write)) // other replicas know more than this node
 		}
 		co.answerUnchanged(op)
 		return nil
@@ -322,8 +322,8 @@ func enoughHold(op *inflight.Op, key int) bool {
 	return verdict == quorum.Won
 }
 
-// storeView adds to the batch what changed in the view, and returns the rows to send. record may be nil.
-func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send []bool, record *wire.Record) []wire.Row {
+// storeView adds to the batch what changed in the view, and puts the rows to send into m.
+func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send []bool, m *wire.Write) {
 	r := op.Req
 	size, n := 0, 0
 	for i := range keys {
@@ -335,9 +335,9 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 			n += 1 + len(keys[i].Elements)
 		}
 	}
-	out := make([]wire.Row, 0, n)
+	m.Rows = make([]wire.Row, 0, n)
 	for db := range op.Reads.Flush.All() {
-		out = local.AppendDatabaseRow(out, db, op.Replicate.Stamp)
+		m.Rows = local.AppendDatabaseRow(m.Rows, db, op.Replicate.Stamp)
 	}
 	add := func(i int, stored []byte) {
 		k, ref := &keys[i], op.Reads.Keys[i]
@@ -347,32 +347,31 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 		if op.From == local.FromHints {
 			co.actors.note(ref, &k.Row)
 		}
-		out = op.AppendSent(out, i, ref, stored)
+		m.Rows = op.AppendSent(m.Rows, i, ref, stored)
 		if op.Gather.Read != nil || op.Restamp.Above != nil {
-			out = local.AppendDatabaseRow(out, ref.DB, k.Database)
+			m.Rows = local.AppendDatabaseRow(m.Rows, ref.DB, k.Database)
 		}
 	}
-	c := local.Change{Slot: op.Slot, Refs: op.Reads.Keys, Write: rows.Write{Scratch: &r.Steps}, Record: record}
+	c := local.Change{Slot: op.Slot, Refs: op.Reads.Keys, Write: rows.Write{Scratch: &r.Steps}}
 	c.Flush, c.Stamp = op.Reads.Flush, op.Replicate.Stamp
 	if op.From == local.FromHints {
 		for i := range keys {
 			add(i, nil)
 		}
-		co.keepCounted(op, out)
+		co.keepCounted(op, m.Rows)
 	} else {
 		c.Keys = keys
 	}
 	for i := range c.Keys {
 		co.PutDatabase(c.Refs[i].DB, keys[i].Database)
 	}
-	_, _ = co.StoreChange(&c, object.Room(size), add) // the store and the messages share that room; there is no Filler
-	return out
+	_, _ = co.StoreChange(&c, m, object.Room(size), add) // the store and the messages share that room; there is no Filler
 }
 
 // KeepGathered stores the gathered rows of an operation that will begin again.
 func (co *Coordinator) KeepGathered(op *inflight.Op) {
 	keys := op.Req.Exec.View.Keys
-	co.storeView(op, keys, make([]bool, len(keys)), nil)
+	co.storeView(op, keys, make([]bool, len(keys)), new(wire.Write))
 	co.ops.Storing = nil // if the store refuses them, they are gathered again
 }
 

@@ -14,16 +14,16 @@ import (
 
 // storeAndSend stores the view, and sends its rows. A write-back is not sent to replicas that are known to hold the rows.
 func (co *Coordinator) storeAndSend(now timing.Time, op *inflight.Op, reason wire.Reason, send []bool) {
-	record := co.nextRecord(op)
-	rows := co.storeView(op, op.Req.Exec.View.Keys, send, record)
+	m := &wire.Write{
+		Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
+		Tell:  reason == wire.ReasonClient && op.Choice.Level.Majority(co.Place.Least()),
+		Stamp: op.Replicate.Stamp, Last: op.Last(), Record: co.nextRecord(op),
+	}
+	co.storeView(op, op.Req.Exec.View.Keys, send, m)
 	co.ops.List(op)
 	op.Phase = inflight.Awaiting
-	co.ops.Extend(op, timing.WorkOfRows(rows).Time())
-	m := &wire.Write{
-		Header: co.Out.Header(op.ID, op.Budget(now)), Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
-		Tell:  reason == wire.ReasonClient && op.Choice.Level.Majority(co.Place.Least()),
-		Stamp: op.Replicate.Stamp, Last: op.Last(), Rows: rows, Record: record,
-	}
+	co.ops.Extend(op, timing.WorkOfRows(m.Rows).Time())
+	m.Header = co.Out.Header(op.ID, op.Budget(now))
 	if op.Restamp.Overtaken != nil {
 		// Some of the rows are of later operations: they must show as well.
 		m.Stamp = op.Restamp.First

@@ -17,15 +17,14 @@ type Change struct {
 
 	Flush object.DBSet // these databases get Stamp as their tombstone
 	Stamp object.Stamp
-
-	Record *wire.Record // is stored even if no key has changed here; may be nil
 }
 
 // StoreChange adds a change to the batch. Every client's write comes here, on each path and at each replica. It encodes the rows in the
 // spare room of buf, which it returns. Only a Filler can fail, and the batch must be discarded then.
 //
+// m has the rows as peers get them, once all keys are stored. Its records are stored even if no key has changed here. It may be nil.
 // stored may be nil. It is called after each key, with the encoded key row if peers can get the same bytes.
-func (en *Env) StoreChange(c *Change, buf []byte, stored func(key int, row []byte)) (_ []byte, err error) {
+func (en *Env) StoreChange(c *Change, m *wire.Write, buf []byte, stored func(key int, row []byte)) (_ []byte, err error) {
 	for i := range c.Keys {
 		k, w, first := &c.Keys[i], c.Write, len(en.Out.Ready.Writes)
 		w.Index += i
@@ -41,12 +40,22 @@ func (en *Env) StoreChange(c *Change, buf []byte, stored func(key int, row []byt
 	for db := range c.Flush.All() {
 		en.PutDatabase(db, c.Stamp)
 	}
-	en.StoreRecord(c.Record)
+	if m != nil {
+		en.StoreRecords(m)
+	}
 	return buf, nil
 }
 
-// StoreRecord adds a write's record to the batch. r may be nil.
-func (en *Env) StoreRecord(r *wire.Record) {
+// StoreRecords adds the records of a client's write to the batch. It ignores other writes.
+func (en *Env) StoreRecords(m *wire.Write) {
+	en.StoreEvents(m.Record)
+	if m.Reason == wire.ReasonClient && en.Opts.Outbox.Archives() {
+		en.Out.PutRange(outbox.RowsWrite(m))
+	}
+}
+
+// StoreEvents adds a write's record for the feed to the batch. r may be nil.
+func (en *Env) StoreEvents(r *wire.Record) {
 	if r != nil && len(r.Events) > 0 {
 		en.Out.PutRange(outbox.Write(outbox.Feed, r.Owner, outbox.IDOf(r), r.Events))
 	}

@@ -224,18 +224,27 @@ func (en *Env) KeyOf(dst []byte, r *wire.KeyedRow) []byte {
 
 // MergeRows merges whole rows into this node's own.
 func (en *Env) MergeRows(slot object.Slot, rows []wire.Row) error {
-	return en.MergeEntry(&wire.Entry{Slot: slot, Rows: rows}, nil)
+	return en.mergeWrite(&wire.Write{Slot: slot, Rows: rows}, nil)
 }
 
 // MergeEntry merges the rows of a committed entry into this node's own. merged is that of MergeKeys. An error discards the batch.
 func (en *Env) MergeEntry(e *wire.Entry, merged func(object.KeyRef, *object.KeyState)) error {
+	return en.mergeWrite(WriteOf(wire.Header{}, e), merged)
+}
+
+// WriteOf returns the message with the rows of a committed entry.
+func WriteOf(h wire.Header, e *wire.Entry) *wire.Write {
+	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows, Record: e.Record}
+}
+
+func (en *Env) mergeWrite(m *wire.Write, merged func(object.KeyRef, *object.KeyState)) error {
 	if en.Place.Self < 0 {
 		return nil
 	}
-	reads := en.RowRefs(e.Rows)
+	reads := en.RowRefs(m.Rows)
 	x := &en.Local
 	defer x.Release()
-	_, err := en.MergeKeys(x, e.Slot, &reads, &wire.Write{Rows: e.Rows, Record: e.Record}, merged)
+	_, err := en.MergeKeys(x, m.Slot, &reads, m, merged)
 	if err != nil {
 		en.RollBack()
 	}
@@ -266,7 +275,7 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 	if err != nil {
 		return nil, err
 	}
-	c := Change{Slot: slot, Refs: reads.Keys, Keys: x.View.Keys, Write: rows.Write{Scratch: &en.Bufs, Once: true}, Record: m.Record}
+	c := Change{Slot: slot, Refs: reads.Keys, Keys: x.View.Keys, Write: rows.Write{Scratch: &en.Bufs, Once: true}}
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
 		key := en.Store.Key(k, slot, reads.Keys[i])
@@ -295,7 +304,7 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 			merged(reads.Keys[i], k)
 		}
 	}
-	if en.Bufs.Out, err = en.StoreChange(&c, en.Bufs.Out[:0], nil); err != nil {
+	if en.Bufs.Out, err = en.StoreChange(&c, m, en.Bufs.Out[:0], nil); err != nil {
 		return nil, err
 	}
 	for i, filler := range c.Fillers {

@@ -21,6 +21,24 @@ func AppendKeyRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encode
 	return AppendFillRows(dst, ref, k)
 }
 
+// AppendDirtyRows is AppendKeyRows with only the changed elements.
+func AppendDirtyRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState, encoded []byte) []wire.Row {
+	dst = AppendKeyRow(dst, ref, k, encoded)
+	for i := range k.Elements {
+		if k.Elements[i].Dirty() {
+			dst = AppendElementRow(dst, ref, &k.Elements[i])
+		}
+	}
+	return AppendFillRows(dst, ref, k)
+}
+
+// EncodeWithoutValue returns a key row for a receiver that is sure to have its value.
+func EncodeWithoutValue(r *object.KeyRow) []byte {
+	rest := *r
+	rest.Value = object.Value{}
+	return rest.AppendWireRow(nil)
+}
+
 // AppendFillRows appends the pieces of a key's fill, if it has any.
 func AppendFillRows(dst []wire.Row, ref object.KeyRef, k *object.KeyState) []wire.Row {
 	if k.Fill != nil {

@@ -113,7 +113,7 @@ func (tx *Transactions) spread(now timing.Time, op *inflight.Op, e *register.Pro
 	}
 	tx.ops.List(op)
 	tx.ops.Extend(op, timing.WorkOfRows(e.Rows).Time())
-	m := WriteOf(tx.Out.Header(op.ID, op.Budget(now)), e.Entry)
+	m := local.WriteOf(tx.Out.Header(op.ID, op.Budget(now)), e.Entry)
 	tx.KeepReceipt(m)
 	tx.co.Send(now, op, m, skip)
 }

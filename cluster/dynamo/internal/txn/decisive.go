@@ -79,7 +79,7 @@ func (v *Voter) Decide(now timing.Time) {
 func (d *decisiveVote) OnDurable(now timing.Time, _ uint64) {
 	en := d.voter.en
 	for _, e := range d.entries {
-		en.KeepReceipt(WriteOf(d.accept.Header, e))
+		en.KeepReceipt(local.WriteOf(d.accept.Header, e))
 	}
 	d.reply.Stored = true
 	en.Out.Send(d.leader, d.reply)

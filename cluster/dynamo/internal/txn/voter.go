@@ -403,7 +403,7 @@ func (v *Voter) applyAlone(e *wire.Entry) error {
 			return err
 		}
 	}
-	en.KeepReceipt(WriteOf(en.Out.Header(0, 0), e))
+	en.KeepReceipt(local.WriteOf(en.Out.Header(0, 0), e))
 	v.Applied(e.Stamp, &e.Commit)
 	return nil
 }
@@ -448,11 +448,6 @@ func (v *Voter) StepAlone(r *request.Call, s *request.SpanStep) (err error) {
 // unreachable tier, since settle comes before all other work, or an entry that waits for another slot.
 func (v *Voter) OwesRows() bool {
 	return v.acceptor != nil && (v.acceptor.Open() != nil || v.Spans())
-}
-
-// WriteOf returns the Write that brings the rows of a committed entry.
-func WriteOf(h wire.Header, e *wire.Entry) *wire.Write {
-	return &wire.Write{Header: h, Slot: e.Slot, Reason: wire.ReasonClient, Stamp: e.Stamp, Last: e.Last, Commit: &e.Commit, Rows: e.Rows, Record: e.Record}
 }
 
 // settlePause is how long the only owner waits before it tries again to store the rows of an entry.

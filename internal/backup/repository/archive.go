@@ -1,0 +1,72 @@
+package repository
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup/archive"
+	"github.com/rondokv/rondo/internal/objectstore"
+)
+
+// The directories of the continuous backup.
+const (
+	reportsDir  = "reports"
+	segmentsDir = "segments"
+)
+
+// ringDir names the directory of a cluster, whose id may be any text.
+func ringDir(ring string) string { return sumOf([]byte(ring))[:16] }
+
+func reportKey(ring string, node object.NodeID) string {
+	return reportsDir + "/" + ringDir(ring) + "/" + hexID(node) + ".json"
+}
+
+func segmentKey(ring string, s archive.Segment) string {
+	return segmentsDir + "/" + ringDir(ring) + "/" + hexID(s.Node) + "/" + s.Name()
+}
+
+// PutSegment compresses, encrypts and stores a segment, and returns its stored size. It tries only once.
+func (r *Repository) PutSegment(ctx context.Context, ring string, s archive.Segment, content []byte) (int, error) {
+	keys, err := r.keys.encrypter()
+	stored := s2.Encode(nil, content)
+	if keys != nil && err == nil {
+		stored, err = keys.EncryptBytes(stored)
+	}
+	if err != nil {
+		return 0, err
+	}
+	s.Sum = sumOf(stored)
+	return len(stored), r.writeOnce(ctx, segmentKey(ring, s), stored)
+}
+
+// PutReport replaces the report of a node. It tries only once.
+func (r *Repository) PutReport(ctx context.Context, report *archive.Report) error {
+	text, err := seal(report)
+	if err != nil {
+		return err
+	}
+	return r.writeOnce(ctx, reportKey(report.Ring, report.Node), text)
+}
+
+func (r *Repository) writeOnce(ctx context.Context, key string, b []byte) error {
+	return r.failed("write", key, r.store.Put(ctx, key, int64(len(b)), bytes.NewReader(b)))
+}
+
+// Report returns the report of a node; nil if there is none.
+func (r *Repository) Report(ctx context.Context, ring string, node object.NodeID) (*archive.Report, error) {
+	text, err := r.read(ctx, reportKey(ring, node))
+	if errors.Is(err, objectstore.ErrAbsent) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	report := archive.NewReport("", 0)
+	if !unseal(text, report) || report.Ring != ring || report.Node != node {
+		return nil, &damageError{reportKey(ring, node), isDamaged}
+	}
+	return report, nil
+}
