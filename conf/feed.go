@@ -1,12 +1,39 @@
 package conf
 
 import (
+	"math"
+	"slices"
 	"strings"
 	"time"
 )
 
 // FeedPrefixList is feed.prefixes as a list.
-func (c Config) FeedPrefixList() []string { return listWords(c.FeedPrefixes) }
+func (c Config) FeedPrefixList() []string { return strings.FieldsFunc(c.FeedPrefixes, endsPrefix) }
+
+func endsPrefix(r rune) bool { return strings.ContainsRune(", \t\r\n", r) }
+
+const expectPrefixes = `key prefixes such as session:,order: or ["session:", "{app}:"], without spaces, commas or a final *; in YAML, quote each prefix`
+
+// parsePrefixes reads a,b or a YAML list. It refuses a pattern and stray quotes, because the feed would silently lack the intended keys.
+func parsePrefixes(text string) (string, bool) {
+	prefixes, err := decodeList[string](text, math.MaxInt)
+	if err != nil {
+		prefixes = strings.FieldsFunc(text, endsPrefix)
+	}
+	mistaken := func(p string) bool {
+		return p == "" || p == "-" || strings.ContainsAny(p[:1], `["'#`) || strings.HasSuffix(p, "*") || strings.ContainsFunc(p, endsPrefix)
+	}
+	return strings.Join(prefixes, ","), !slices.ContainsFunc(prefixes, mistaken) && (len(prefixes) > 0 || strings.Trim(text, "[ ]") == "")
+}
+
+// feedClasses is eventClasses with at least one class that writes cause.
+func feedClasses(field func(*Config) *string) codec {
+	k := eventClasses(field)
+	set := k.set
+	k.Expects = "one or more letters of Ag$lshzxetdn"
+	k.set = func(c *Config, text string) bool { return strings.Trim(text, "KEm") != "" && set(c, text) }
+	return k
+}
 
 func feedSettings() []Setting {
 	database := func(c *Config) *int { return &c.FeedDB }
@@ -17,13 +44,12 @@ func feedSettings() []Setting {
 			codec: withWord(integer(1, databases-1, database), "a database from 1 to 15, or off", "off", 0, database),
 		}, {
 			Name: "feed.prefixes", Group: groupFeed, Runtime: true, Ring: true,
-			Doc: "The feed covers the keys that begin with one of these prefixes. Not set: all keys.",
-			codec: textCodec(KindList, "key prefixes such as session:,order:", func(c *Config) *string { return &c.FeedPrefixes },
-				func(text string) (string, bool) { return strings.Join(listWords(text), ","), true }).separatedBy(","),
+			Doc:   "The feed covers the keys that begin with one of these prefixes, such as `[\"session:\", \"order:\"]`. Not set: all keys.",
+			codec: textCodec(KindList, expectPrefixes, func(c *Config) *string { return &c.FeedPrefixes }, parsePrefixes),
 		}, {
 			Name: "feed.events", Group: groupFeed, Runtime: true, Ring: true,
 			Doc:   "The classes of events in the feed, with the letters of `notify-keyspace-events`.",
-			codec: eventClasses(func(c *Config) *string { return &c.FeedEvents }),
+			codec: feedClasses(func(c *Config) *string { return &c.FeedEvents }),
 		}, {
 			Name: "feed.keep", Group: groupFeed, Runtime: true, Ring: true,
 			Doc: "How long the feed keeps an entry, whether or not it was read.",

@@ -86,7 +86,9 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = "eu=3,us=2"
 		case s.Name == "gossip-key":
 			text = strings.Repeat("0f", 32)
-		case s.Name == "notify-keyspace-events":
+		case s.Name == "feed.prefixes":
+			text = "a:,b"
+		case s.Name == "notify-keyspace-events", s.Name == "feed.events":
 			text = "KEA"
 		case s.Name == "latency-tracking-info-percentiles":
 			text = "90 99.5"

@@ -81,6 +81,8 @@ func (s Setting) markdownValues() string {
 		return "list of [rules](#keyspace-rules)"
 	case "users":
 		return "list of [users](security.md#users)"
+	case "feed.prefixes":
+		return "list of prefixes"
 	case "local-settings":
 		return "list of settings"
 	case "backup.public-keys":

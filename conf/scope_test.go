@@ -10,7 +10,7 @@ import (
 func TestLocalSettings(t *testing.T) {
 	for text, want := range map[string]string{
 		"maxmemory": "maxmemory", "[transfer.rate, maxmemory]": "maxmemory,transfer.rate", "\n  - lua-time-limit\n  - maxmemory": "busy-reply-threshold,maxmemory",
-		"maxclients": "", "keyspaces": "", "requirepass": "", "users": "", "nosuch": "",
+		"maxclients": "", "keyspaces": "", "feed.db": "", "requirepass": "", "users": "", "nosuch": "",
 	} {
 		file := filepath.Join(t.TempDir(), "rondo.yml")
 		if err := os.WriteFile(file, []byte("local-settings: "+text+"\n"), 0o600); err != nil {

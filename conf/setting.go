@@ -86,7 +86,7 @@ func (s Setting) Set(c *Config, text string) error {
 // tools for YAML 1.1 rewrite these words. CONFIG SET does not, so that nodes of older releases never get such a text.
 func (s Setting) load(c *Config, text string) error {
 	err := s.Set(c, text)
-	hasWords := s.Kind == KindEnum || s.Kind == KindSize || s.Kind == KindDuration || s.Kind == KindAddress
+	hasWords := s.Kind == KindEnum || s.Kind == KindSize || s.Kind == KindDuration || s.Kind == KindAddress || s.Kind == KindInteger
 	if err != nil && hasWords && strings.EqualFold(strings.TrimSpace(text), "false") && (s.set(c, Off) || s.set(c, "no")) {
 		return nil
 	}
