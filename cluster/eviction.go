@@ -26,7 +26,7 @@ func newEvictor(n *Node, o *Options) *evict.Evictor {
 	e := evict.New(evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
 		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace, MayEvict: n.sweeper.Levels.MayEvict,
-		Workers: o.Sizes.Evictors, UsesBytes: o.Sizes.UsesBytes, NameBytes: o.Sizes.NameBytes,
+		Workers: o.Sizes.Evictors, UsesBytes: o.Sizes.UsesBytes, NameBytes: o.Sizes.NameBytes, Exempt: n.outbox.FeedDB,
 	})
 	host.evicted = e.Evicted
 	return e

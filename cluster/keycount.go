@@ -8,8 +8,8 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// DataBytes returns the size of all keys that the node stores, before compression. It is too low while keys are being counted.
-func (n *Node) DataBytes() int64 { return n.counts.Bytes() }
+// DataBytes returns the size of the node's keys outside the feed's database, before compression. It is too low while keys are being counted.
+func (n *Node) DataBytes() int64 { return n.counts.BytesOutside(n.outbox.FeedDB()) }
 
 // openCounter reads the stored key counts.
 func openCounter(n *Node, o *Options) *keycount.Counter {

@@ -25,6 +25,9 @@ const ErrNoFiles Error = "MISCONF The store cannot create files, so writes are r
 // ErrTierBacklog refuses all writes late in an outage of the storage tier.
 const ErrTierBacklog Error = "MISCONF The storage tier is unreachable, and too many compactions wait for it. Writes are refused until the tier is back. See the node's log for the cause."
 
+// ErrOutboxFull refuses the writes that the change feed covers, while their events cannot be delivered.
+const ErrOutboxFull Error = "MISCONF The outbox of the change feed is full, so writes that the feed covers are refused. Run rondo status for the cause, or raise outbox.max-bytes."
+
 // ErrStoreFailed is the reply of a store that has stopped after a failed write.
 const ErrStoreFailed Error = "MISCONF The store has stopped after a failed write. The node acknowledges no writes until you restart it. See the node's log for the cause."
 

@@ -25,10 +25,11 @@ type ForwardedOptions struct {
 	Events *KeyEvents
 	// Full reports that commands which need room are refused; nil: never.
 	Full func() bool
-	// LiveMaxString, Encodings and IdleTimes are those of command.Limits.
+	// LiveMaxString, Encodings, IdleTimes and FeedDB are those of command.Limits.
 	LiveMaxString func() int64
 	Encodings     func() command.Encodings
 	IdleTimes     command.IdleTimes
+	FeedDB        func() object.DBSet
 	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
 	OlderMembers func() bool
 }
@@ -41,7 +42,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 		limits.MaxString = o.MaxString
 	}
 	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Noted, o.Full, o.Layout
-	limits.LiveMaxString, limits.Encodings, limits.IdleTimes = o.LiveMaxString, o.Encodings, o.IdleTimes
+	limits.LiveMaxString, limits.Encodings, limits.IdleTimes, limits.FeedDB = o.LiveMaxString, o.Encodings, o.IdleTimes, o.FeedDB
 	table := command.New(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/server/internal/executor"
 	"github.com/rondokv/rondo/server/internal/tracking"
 )
@@ -60,6 +61,14 @@ type Node interface {
 }
 
 var _ tracking.Cluster = (*cluster.Node)(nil)
+
+// outboxOf returns the outbox of a node; nil if it has none.
+func outboxOf(n Node) *outbox.Outbox {
+	if n, ok := n.(interface{ Outbox() *outbox.Outbox }); ok {
+		return n.Outbox()
+	}
+	return nil
+}
 
 // ttlSampler reports the TTLs of a few keys, starting at a slot.
 type ttlSampler interface {

@@ -194,7 +194,7 @@ func (c scriptCall) randomKey(all *command.Keyspace) (resp.Value, error) {
 func (c scriptCall) flush(all *command.Keyspace) (resp.Value, error) {
 	dbs := object.DBSetOf(c.caller.DB())
 	if c.cmd.Name == "flushall" {
-		dbs = 1<<object.DBCount - 1
+		dbs = (1<<object.DBCount - 1) &^ outboxOf(c.srv.node).FeedDB()
 	}
 	return resp.OK(), all.Flush(dbs)
 }

@@ -101,7 +101,7 @@ func New(o Options) (*Server, error) {
 	if o.Events == nil {
 		o.Events = new(KeyEvents)
 	}
-	limits := command.Limits{Layout: o.Layout, Events: o.Events.notifier().Noted, Full: o.Node.Evictor().Full}
+	limits := command.Limits{Layout: o.Layout, Events: o.Events.notifier().Noted, Full: o.Node.Evictor().Full, FeedDB: outboxOf(o.Node).FeedDB}
 	var s *Server
 	limits.LiveMaxString = func() int64 { return s.live.Load().MaxBulk }
 	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }

@@ -2,12 +2,14 @@ package server
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/consistency"
@@ -96,6 +98,9 @@ func (x *exportSource) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed
 	listing := x.s.srv.keys.List(db, x.s.exec.Levels.Current().Read, x.s.srv.opt.Layout.Slot)
 	return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) {
 		keys, more, err := listing.Next(dst)
+		if outboxOf(x.s.srv.node).FeedDB().Has(db) { // the feed describes only this cluster
+			keys = slices.DeleteFunc(keys, func(k keyspace.Listed) bool { return outbox.IsStream(k.Name) })
+		}
 		if _, never := errors.AsType[*cluster.LevelError](err); never {
 			err = export.FinalError{Err: err}
 		}

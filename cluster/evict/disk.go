@@ -49,7 +49,7 @@ func (d *diskWatch) follow(evicts bool) (limit int64) {
 	case disk == nil:
 		return 0
 	case evicts:
-		limit = disk.Limit(d.o.Counts.Bytes())
+		limit = disk.Limit(d.o.bytes())
 	default:
 		disk.Release()
 	}
@@ -57,7 +57,7 @@ func (d *diskWatch) follow(evicts bool) (limit int64) {
 		d.ampleAt = now
 	}
 	d.waits.Store(limit > 0 && now.Sub(d.ampleAt) < diskPatience)
-	if limit == 0 || d.o.Counts.Bytes() <= limit {
+	if limit == 0 || d.o.bytes() <= limit {
 		return limit
 	}
 	if now.Sub(d.sharedAt) >= idlePause {
@@ -74,7 +74,7 @@ func (d *diskWatch) divide() {
 	for slot := range object.Slot(object.SlotCount) {
 		var bytes int64
 		for db := range uint8(object.DBCount) {
-			if d.o.Counts.Keys(db) > 0 {
+			if d.o.hasKeys(db) {
 				bytes += d.o.Counts.In(slot, db).Bytes
 			}
 		}

@@ -175,7 +175,7 @@ func (e *Evictor) Moved(key []byte, before, after Presence) {
 	if before.Stored {
 		e.own.book(before.Expires).Load().remove(key)
 	}
-	if after.Stored {
+	if after.Stored && !e.o.spares(key) {
 		e.own.book(after.Expires).Load().add(key)
 	}
 }

@@ -39,6 +39,9 @@ func (s *sampler) drawStored(g group, keys int64, run int, offer offerFunc) (err
 		read = s.readIndex
 	}
 	err = read(g.first, *picked, func(e inventory.Entry) bool {
+		if s.o.spares(e.Row) {
+			return true
+		}
 		if run--; run < 0 {
 			picked.from, done = inventory.Entry{At: e.At, Row: bytes.Clone(e.Row)}, false
 			return false

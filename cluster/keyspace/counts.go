@@ -18,7 +18,7 @@ var ErrCounting = errors.New("LOADING Rondo is counting its keys")
 type Counts struct {
 	keys      [object.DBCount]atomic.Int64
 	expires   [object.DBCount]atomic.Int64
-	bytes     atomic.Int64 // of all databases
+	bytes     [object.DBCount]atomic.Int64
 	slots     [object.DBCount][object.SlotCount]slotCounts
 	uncounted atomic.Bool
 	unsized   atomic.Bool
@@ -71,7 +71,7 @@ func (c *Counts) Add(slot object.Slot, db uint8, t Tally) {
 		s.expires.Add(int32(t.Expires))
 	}
 	if t.Bytes != 0 {
-		c.bytes.Add(t.Bytes)
+		c.bytes[db].Add(t.Bytes)
 		s.bytes.Add(t.Bytes)
 	}
 }
@@ -138,7 +138,17 @@ func (c *Counts) Clear(db uint8) {
 func (c *Counts) Keys(db uint8) int64 { return c.keys[db].Load() }
 
 // Bytes returns the size of all keys, before compression.
-func (c *Counts) Bytes() int64 { return c.bytes.Load() }
+func (c *Counts) Bytes() int64 { return c.BytesOutside(0) }
+
+// BytesOutside is Bytes without some databases.
+func (c *Counts) BytesOutside(dbs object.DBSet) (sum int64) {
+	for db := range uint8(object.DBCount) {
+		if !dbs.Has(db) {
+			sum += c.bytes[db].Load()
+		}
+	}
+	return sum
+}
 
 // Complete reports whether all keys are counted. Until then the counts are too low.
 func (c *Counts) Complete() bool { return !c.uncounted.Load() }

@@ -18,10 +18,17 @@ const (
 	ClassHash    Class = 1 << 4
 	ClassExpired Class = 1 << 7
 	ClassEvicted Class = 1 << 10
+	// ClassUnpublished counts as ClassGeneric in the feed. No letter names it, so subscribers never get it.
+	ClassUnpublished Class = 1 << 15
 )
 
 // StreamPrefix and a number make the key of a stream of the feed.
 const StreamPrefix = "rondo:feed:"
+
+// IsStream reports whether a name is reserved for the feed's streams.
+func IsStream[S string | []byte](name S) bool {
+	return len(name) >= len(StreamPrefix) && string(name[:len(StreamPrefix)]) == StreamPrefix
+}
 
 // Filter chooses the events of the feed.
 type Filter struct {
@@ -33,6 +40,9 @@ type Filter struct {
 func (f *Filter) covers(class Class, key object.KeyRef) bool {
 	begins := func(prefix string) bool {
 		return len(key.Name) >= len(prefix) && string(key.Name[:len(prefix)]) == prefix
+	}
+	if class == ClassUnpublished {
+		class = ClassGeneric
 	}
 	return f.Classes&class != 0 && key.DB != f.DB && (len(f.Prefixes) == 0 || slices.ContainsFunc(f.Prefixes, begins))
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -47,15 +48,16 @@ func admit(op Op) Op {
 	return op
 }
 
-// refuseWhenFull makes a command that needs memory answer OOM if full reports true when it is parsed.
-func (c *Command) refuseWhenFull(full func() bool) Parser {
-	parse := c.Parse
+// refuseWhenFull makes a command that needs memory answer OOM if l.Full reports true when it is parsed. Consumers of the change
+// feed may still create their groups, because maxmemory does not count its database.
+func (c *Command) refuseWhenFull(l *Limits) Parser {
+	parse, ofGroup := c.Parse, strings.HasPrefix(c.Name, "xgroup|")
 	if !c.Facts.Is(resp.DenyOOM) {
 		return parse
 	}
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		op, reply := parse(args, db)
-		if op != nil && full() {
+		if op != nil && l.Full() && (!ofGroup || !l.feedDB().Has(db)) {
 			return overLimit{op}, reply
 		}
 		return op, reply

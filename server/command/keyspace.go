@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -137,6 +138,15 @@ func (o dropKeys) Eval(_ *object.Input, _ *object.View, m *object.Mutation) resp
 		m.Delete(i)
 	}
 	return resp.OK()
+}
+
+// Events implements Eventful, for the change feed only.
+func (o dropKeys) Events() []Event {
+	events := make([]Event, len(o))
+	for i, key := range o {
+		events[i] = Event{Class: EventClass(outbox.ClassUnpublished), Name: "del", Key: key}
+	}
+	return events
 }
 
 // KeyCounts are the number of keys of a database, and of those that have an expiry.

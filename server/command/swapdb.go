@@ -10,6 +10,7 @@ import (
 
 const (
 	errSwapCluster resp.Error = "ERR SWAPDB is not allowed in cluster mode"
+	errSwapFeed    resp.Error = "ERR SWAPDB is not allowed while the change feed is on, because it causes no events; use MOVE for each key"
 	errSwapFirst   resp.Error = "ERR invalid first DB index"
 	errSwapSecond  resp.Error = "ERR invalid second DB index"
 	errSwapSize    resp.Error = "ERR SWAPDB rewrites both databases in one step, so together they may have at most 50000 keys, " +
@@ -43,6 +44,8 @@ func (l Limits) parseSwapDB(args [][]byte, db uint8) (Op, resp.Value) {
 		return nil, resp.ErrDBIndex.Value()
 	case dbs[0] == dbs[1]:
 		return nil, resp.OK()
+	case l.feedDB() != 0:
+		return nil, errSwapFeed.Value()
 	}
 	p := NewProgram(nil, func(s *Steps) resp.Value { return swapDatabases(s, uint8(dbs[0]), uint8(dbs[1])) })
 	p.layout = l.Layout

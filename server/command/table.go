@@ -144,7 +144,7 @@ func New(l Limits) Table {
 			c.Parse = c.noteEvents(l.Events)
 		}
 		if l.Full != nil {
-			c.Parse = c.refuseWhenFull(l.Full)
+			c.Parse = c.refuseWhenFull(&l)
 		}
 		table[c.Name] = c
 	}
@@ -171,8 +171,17 @@ type Limits struct {
 	Events func() EventClass
 	// Full reports that commands which need room are refused; nil: never. Any goroutine may call it.
 	Full func() bool
+	// FeedDB returns the database of the change feed, or the empty set; nil: the feed is off. Any goroutine may call it.
+	FeedDB func() object.DBSet
 	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
 	OlderMembers func() bool
+}
+
+func (l Limits) feedDB() object.DBSet {
+	if l.FeedDB == nil {
+		return 0
+	}
+	return l.FeedDB()
 }
 
 func (l Limits) maxString() int64 {

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -100,8 +101,13 @@ func (s *selector) allowsCommand(c *resp.Command, args [][]byte) bool {
 }
 
 // allowsKey reports whether a single pattern matches the key and grants all that is needed.
+//
+// The change feed names the keys of all databases. A selector that may not read all of them needs a pattern that spells out the feed's prefix.
 func (s *selector) allowsKey(key []byte, needed access) bool {
-	return s.allKeys || slices.ContainsFunc(s.keys, func(k keyPattern) bool { return k.access&needed == needed && matches(k.pattern, key) })
+	anyPattern := !outbox.IsStream(key) || s.readsAllKeys() && s.databases.hasAll()
+	return s.allKeys && anyPattern || slices.ContainsFunc(s.keys, func(k keyPattern) bool {
+		return k.access&needed == needed && (anyPattern || outbox.IsStream(k.pattern)) && matches(k.pattern, key)
+	})
 }
 
 // allowsChannel reports whether a channel matches a pattern of the selector. A pattern of PSUBSCRIBE must equal one.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/route/progress"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -137,6 +138,8 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return storeText(err, storeError, resp.ErrDiskFull), true
 	case errors.Is(err, object.ErrUnreachable):
 		return storeText(err, storeError, resp.ErrTierUnreachable), true
+	case errors.Is(err, outbox.ErrFull):
+		return resp.ErrOutboxFull, true
 	case errors.Is(err, cluster.ErrTooLarge):
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):
