@@ -134,7 +134,8 @@ func ringText(p *adminapi.Ring, wide bool) string {
 	if len(p.Members) == 0 {
 		text := fmt.Sprintf("not a cluster: this node is %s\n", p.State)
 		if p.Local != nil && p.State == adminapi.StateStandalone {
-			text += membersTable([]adminapi.Member{*p.Local}, false)
+			local := []adminapi.Member{*p.Local}
+			text += outboxText(local) + membersTable(local, false)
 		}
 		return text
 	}
@@ -162,7 +163,24 @@ func ringText(p *adminapi.Ring, wide bool) string {
 			text += placementText(r)
 		}
 	}
-	return text + plannedText(*p) + membersTable(p.Members, wide)
+	return text + outboxText(p.Members) + plannedText(*p) + membersTable(p.Members, wide)
+}
+
+// outboxText has a line for each reader of the outbox, with the worst figures among the members.
+func outboxText(members []adminapi.Member) (text string) {
+	for _, reader := range adminapi.Readers(members) {
+		var lag time.Duration
+		var largest adminapi.Outbox
+		for i := range members {
+			o := members[i].Outbox(reader)
+			if lag = max(lag, o.Lag()); o.Reader != "" && o.Bytes >= largest.Bytes {
+				largest = o
+			}
+		}
+		text += fmt.Sprintf("%s: lag %v, largest outbox %s of %s (%s)\n",
+			reader, lag, sizeText(largest.Bytes), sizeText(largest.MaxBytes), adminapi.Count(int(largest.Records), "record", "records"))
+	}
+	return text
 }
 
 func membersTable(members []adminapi.Member, wide bool) string {

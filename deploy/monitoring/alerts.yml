@@ -201,6 +201,33 @@ groups:
       summary: "{{ $labels.job }}: {{ $labels.instance }} keeps {{ $value | humanize1024 }}B on its disk, which is more than tier.local-bytes."
       manual: docs/tier.md#choose-the-local-size
 
+  # The outbox
+
+  - alert: RondoOutboxLagging
+    expr: max by (job, reader) (rondo_outbox_lag_seconds) > 60
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: the {{ $labels.reader }} is {{ $value | humanizeDuration }} behind."
+      manual: docs/feed.md#operation
+
+  - alert: RondoOutboxNearlyFull
+    expr: max by (job, reader) (rondo_outbox_bytes / rondo_outbox_max_bytes) > 0.5
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.job }}: an outbox of the {{ $labels.reader }} is {{ $value | humanizePercentage }} full."
+      manual: docs/feed.md#operation
+
+  # The maximum also catches an outbox that hovers at its limit.
+  - alert: RondoOutboxFull
+    expr: count by (job, reader) (max_over_time(rondo_outbox_full[2m]) == 1)
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: {{ $value }} of the nodes refuse writes, because the outbox of the {{ $labels.reader }} is full."
+      manual: docs/feed.md#operation
+
   # Replication
 
   - alert: RondoHintsDropped

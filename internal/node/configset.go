@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/catalog"
@@ -156,6 +157,9 @@ func (s *settings) Unset(names []string) error {
 // checkRingValue refuses a value that is valid, but that the running ring cannot safely change to.
 func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	now := s.current()
+	if db, err := strconv.ParseUint(value, 10, 8); row.Name == "feed.db" && err == nil && int(db) != now.FeedDB {
+		return s.ring.checkFeed(uint8(db))
+	}
 	if row.Name != "keyspaces" || value == now.Keyspaces {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/prefix"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // keyRules are the keyspace rules as the core asks for them: for each key that it loads or writes, with mutexes held. Call set first.
@@ -49,14 +50,15 @@ func choiceOf(text string) quorum.Choice {
 	return c
 }
 
-// byPrefix returns a table with a value of each rule; nil if all values are zero.
+// byPrefix returns a table with a value of each rule; nil if all values are zero. No rule covers the feed's streams, which must
+// neither expire nor refuse their appends.
 func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) prefix.Table[T] {
 	table := prefix.NewTable(rules, func(r conf.KeyspaceRule) (string, T) { return r.Prefix, valueOf(&r) })
 	var zero T
 	if !slices.ContainsFunc(table, func(r prefix.Rule[T]) bool { return r.Value != zero }) {
 		return nil
 	}
-	return table
+	return slices.Insert(table, 0, prefix.Rule[T]{Prefix: outbox.StreamPrefix}) // the first match counts
 }
 
 // followKeyspaces keeps the core's rules and the conflict monitor in line with the settings.

@@ -79,6 +79,7 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 		collector{"rondo_audit_", "", func() []figure { return auditFigures(n.core.Repairer().Auditor().Status()) }},
 		collector{"rondo_scrub_", "", func() []figure { return scrubFigures(n.core.Scrubber().Status()) }},
 		collector{"rondo_conflict_", "", func() []figure { return conflictFigures(n.conflicts) }},
+		collector{"rondo_outbox_", "", n.outboxMetrics},
 	}
 	if m := n.members; m != nil {
 		all = append(all, collector{"rondo_core_", "_total", func() []figure { return coreFigures(m.Core(), m.Core().Stats()) }},

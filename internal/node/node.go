@@ -241,6 +241,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 		Topology:    func() *topology.Topology { return n.members.Topology() },
 		Core:        func() *cluster.Node { return n.core },
 		Server:      n.serving.Load,
+		Outboxes:    n.outboxes,
 
 		NeedsLocalQuorum: func() bool { return needsLocalQuorum(n.settings.current()) },
 	})
@@ -373,6 +374,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 				n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
 			},
 			Events:    &n.events,
+			FeedDB:    o.Outbox.FeedDB,
 			Full:      func() bool { c := core.Load(); return c != nil && c.Evictor().Full() },
 			Encodings: func() command.Encodings { return encodingsOf(n.settings.current()) },
 			IdleTimes: func(key []byte, now object.HLC) (int64, bool) {

@@ -2,11 +2,18 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strconv"
 	"sync"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/outbox/driver"
 	"github.com/rondokv/rondo/internal/outbox/feed"
@@ -64,4 +71,91 @@ func (r *outboxRole) close() {
 		r.cancel()
 	}
 	r.running.Wait()
+}
+
+// checkFeed implements ringView. A member that misses the setting would acknowledge writes without their events.
+func (n *Node) checkFeed(db uint8) error {
+	switch {
+	case !n.reachesAll():
+		return errors.New("the feed can be turned on only while all nodes are reachable")
+	case !n.core.AllHave(wire.FeatureLevel7):
+		return errors.New("the feed needs a release after 0.6 on all nodes: finish the upgrade first")
+	}
+	foreign := false
+	for cursor, more := uint64(0), true; more && !foreign; more = cursor != 0 {
+		var err error
+		cursor, err = n.core.Keyspace().Scan(keyspace.All, db, cursor, 1000, func(name []byte, t object.Type) {
+			foreign = foreign || !outbox.IsStream(name) || t != object.TypeStream
+		})
+		if err != nil {
+			return fmt.Errorf("look for keys in database %d: %w", db, err)
+		}
+	}
+	if foreign {
+		return fmt.Errorf("the feed needs a database of its own, but database %d has other keys: choose an empty database", db)
+	}
+	return nil
+}
+
+// outboxes samples the section of each reader; nil while the node is starting.
+func (n *Node) outboxes() []adminapi.Outbox {
+	if n.serving.Load() == nil {
+		return nil
+	}
+	return []adminapi.Outbox{n.sampleOutbox("feed", n.settings.current().FeedDB != 0, &n.core.Outbox().Feed, n.outbox.feed.Failure())}
+}
+
+func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, failure error) adminapi.Outbox {
+	s := section.Stats()
+	o := adminapi.Outbox{
+		Reader: reader, State: adminapi.ReaderOff, Records: s.Records, Bytes: s.Bytes, Delivered: s.Delivered,
+		MaxBytes: n.settings.current().OutboxMaxBytes, Full: on && n.core.Outbox().Full(section),
+	}
+	if on && n.core.AllHave(wire.FeatureLevel7) {
+		o.State = adminapi.ReaderOn
+	} else if on {
+		o.State = adminapi.ReaderWaiting
+	}
+	if s.Undelivered != 0 {
+		o.LagMs = max(n.core.Present().Sub(s.Undelivered), 0)
+	}
+	if failure != nil && (o.Full || o.Lags()) {
+		o.Failure = failure.Error()
+		if text, ofStore := n.storeError(failure); ofStore { // the store's own text may name a file, and the status needs no password
+			o.Failure = string(text)
+		}
+	}
+	return o
+}
+
+func outboxFigures(o adminapi.Outbox) []figure {
+	return []figure{
+		figureOf("enabled", "1 while this node stores records for the reader.", b2i(o.State == adminapi.ReaderOn)),
+		figureOf("records", "Records of writes in the outbox, including copies for other nodes.", o.Records),
+		figureOf("bytes", "Size of the records in the outbox.", o.Bytes),
+		figureOf("max_bytes", "The setting outbox.max-bytes.", o.MaxBytes),
+		figureOf("full", "1 while the outbox is at its limit.", b2i(o.Full)),
+		figureOf("lag_seconds", "Age of the oldest record that this node has yet to deliver.", float64(o.LagMs)/1000),
+		figureOf("delivered_records_total", "Records that this node has delivered.", o.Delivered),
+	}
+}
+
+func (n *Node) outboxMetrics() (all []figure) {
+	for _, o := range n.outboxes() {
+		for _, f := range outboxFigures(o) {
+			all = append(all, f.with("reader", o.Reader))
+		}
+	}
+	return all
+}
+
+func (n *Node) outboxInfo() []server.Figure {
+	lines := []server.Figure{{Name: "feed_db", Value: conf.Off}}
+	if db := n.settings.current().FeedDB; db != 0 {
+		lines[0].Value = strconv.Itoa(db)
+	}
+	for _, o := range n.outboxes() {
+		lines = append(lines, infoLines("outbox_"+o.Reader+"_", outboxFigures(o))...)
+	}
+	return lines
 }

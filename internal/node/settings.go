@@ -48,10 +48,12 @@ type settingsOptions struct {
 	source  func(name string) string // as conf.Loaded.Source
 }
 
-// ringView says whether a change can reach all nodes. Its methods do not wait.
+// ringView says whether the cluster is ready for a change.
 type ringView interface {
 	// reachesAll reports whether all members are reachable.
 	reachesAll() bool
+	// checkFeed returns why the change feed cannot begin in a database. It may wait for other nodes.
+	checkFeed(db uint8) error
 }
 
 func newSettings(cfg conf.Config, o settingsOptions) *settings {

@@ -21,6 +21,8 @@ type members struct{ down bool }
 
 func (m *members) reachesAll() bool { return !m.down }
 
+func (*members) checkFeed(uint8) error { return nil }
+
 func withCatalog(cfg conf.Config, records *catalog.Catalog) *settings {
 	return newSettings(cfg, settingsOptions{
 		log: slog.New(slog.DiscardHandler), level: new(slog.LevelVar), records: records, ring: new(members), source: conf.Loaded{}.Source,

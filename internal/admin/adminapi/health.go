@@ -67,6 +67,7 @@ func Judge(p *Ring) Health {
 		j.smallDatacenters()
 	}
 	j.change()
+	j.leavingOutboxes()
 	j.clocks(p.Members)
 	return j.Health
 }
@@ -219,6 +220,9 @@ func (j *judgement) liveMembers(members []Member) {
 			"Start all members, or else restore or replace "+j.p.Label(some[0].ID)+". To check the files: rondo admin scrub --watch")
 	}
 	j.closedPartitions(live)
+	for _, reader := range Readers(live) {
+		j.outboxes(live, reader)
+	}
 }
 
 // copies finds replicas that are behind. Partitions that were not compared yet are no fault, and neither are the hints that a slow

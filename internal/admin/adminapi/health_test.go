@@ -47,6 +47,17 @@ func idle(stage string, left uint32, seconds ...int64) func(*Ring) {
 	}
 }
 
+// feeding turns the feed on, and gives the second node an outbox.
+func feeding(second Outbox, leaving bool) func(*Ring) {
+	return func(p *Ring) {
+		for i := range p.Members {
+			p.Members[i].Outboxes = []Outbox{{Reader: "feed", State: ReaderOn}}
+		}
+		second.Reader = "feed"
+		p.Members[1].Outboxes[0], p.Members[1].Leaving = second, leaving
+	}
+}
+
 func TestJudge(t *testing.T) {
 	for name, c := range map[string]struct {
 		ring         *Ring
@@ -71,6 +82,12 @@ func TestJudge(t *testing.T) {
 		"a slow clock":     {ringOf(3), func(p *Ring) { p.Members[1].ClockAheadMs = -60_001 }, Healthy, true, "n2 (h:2) has a clock that is 1m0s behind", "NTP on n2."},
 		"a shared name":    {ringOf(3, 3), func(p *Ring) { p.Members[2].Name = "n1" }, Degraded, false, "Node id3 (h:3) is down.", runWait},
 		"a tier is down":   {ringOf(3), func(p *Ring) { p.Members[1].Tier = TierUnreachable }, Degraded, false, "n2 (h:2) cannot reach the storage tier", "rondo admin tier"},
+		"a busy feed":      {ringOf(3), feeding(Outbox{Records: 9, LagMs: 6000}, false), Healthy, true, "All 3", ""},
+		"a late feed":      {ringOf(3), feeding(Outbox{LagMs: 61_000, Failure: "why"}, false), Degraded, false, "1m1s behind on n2. The latest error: why.", runWait},
+		"a full outbox":    {ringOf(3), feeding(Outbox{Full: true}, false), Degraded, false, "n2 (h:2) has a full outbox", runWait},
+		"a partial feed":   {ringOf(3), feeding(Outbox{State: ReaderOff}, false), Degraded, false, "n2 (h:2) has the feed turned off", "all nodes."},
+		"an early feed":    {ringOf(3), feeding(Outbox{State: ReaderWaiting}, false), Healthy, true, "misses all writes", ""},
+		"a late leave":     {ringOf(3), feeding(Outbox{Records: 1}, true), Healthy, false, "n2 (h:2) leaves once its outbox is empty", runWatch},
 		"just killed":      {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},
 		"still starting":   {ringOf(3), func(p *Ring) { p.Members[1].Starting = true }, Degraded, false, "n2 (h:2) is still starting", runWait},
 		"a cut link":       {ringOf(3), func(p *Ring) { p.Members[1].Unreachable = []string{"id3"} }, Degraded, false, "n2 (h:2) cannot reach n3.", runList + " --addr h:2"},

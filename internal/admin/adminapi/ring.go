@@ -148,6 +148,8 @@ type Member struct {
 
 	Tier TierState `json:"tier,omitempty"` // empty without a tier
 
+	Outboxes []Outbox `json:"outboxes,omitempty"` // as in NodeStats
+
 	Leaving        bool   `json:"leaving,omitempty"`
 	Adopted        uint64 `json:"adopted,omitempty"` // epoch
 	PartitionsDone uint32 `json:"partitions_done,omitempty"`

@@ -44,6 +44,8 @@ type NodeStats struct {
 
 	Tier Tier `json:"tier,omitzero"` // zero without a tier
 
+	Outboxes []Outbox `json:"outboxes,omitempty"` // one for each reader; none if the node is starting, or runs an older release
+
 	Backup *LastBackup `json:"backup,omitempty"` // nil if the node runs an older release
 
 	Admission *Admission `json:"admission,omitempty"` // nil if the node is starting, or runs an older release

@@ -47,6 +47,7 @@ type Options struct {
 	Topology   func() *topology.Topology // called only after Membership has returned a member with a ring
 	Core       func() *cluster.Node      // called only if State is nil
 	Server     func() *server.Server     // returns nil until the node serves clients
+	Outboxes   func() []adminapi.Outbox  // likewise; may be nil
 }
 
 // API is the admin API of one node.

@@ -154,6 +154,9 @@ func (api *API) sample() adminapi.NodeStats {
 	if t := engine.TierOf(api.node.Store); t != nil {
 		n.Tier, _ = sampleTier(t.Status())
 	}
+	if api.node.Outboxes != nil {
+		n.Outboxes = api.node.Outboxes()
+	}
 	backups := api.BackupFigures()
 	n.Backup = &adminapi.LastBackup{SuccessMs: 1000 * backups.LastSuccess, Failed: backups.LastFailed}
 	var load server.Load

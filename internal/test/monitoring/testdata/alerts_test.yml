@@ -226,6 +226,34 @@ tests:
     - {value: 1, labels: '{alertname="RondoTierStuck", job="b", instance="3"}'}
     - {value: 1, labels: '{alertname="RondoTierOverLimit", job="b", instance="3"}'}
 
+- name: the feed of cluster a is stuck, that of cluster b is too slow for its writes, and that of cluster c has a failover
+  interval: 1m
+  input_series:
+  - {series: 'rondo_outbox_lag_seconds{job="a", instance="1", reader="feed"}', values: 0+60x6}
+  - {series: 'rondo_outbox_bytes{job="a", instance="1", reader="feed"}', values: 0+12x6}
+  - {series: 'rondo_outbox_full{job="a", instance="1", reader="feed"}', values: 0x6}
+  - {series: 'rondo_outbox_max_bytes{job="a", instance="1", reader="feed"}', values: 100x6}
+  - {series: 'rondo_outbox_lag_seconds{job="a", instance="2", reader="feed"}', values: 0+60x6}
+  - {series: 'rondo_outbox_bytes{job="a", instance="2", reader="feed"}', values: 0+12x6}
+  - {series: 'rondo_outbox_full{job="a", instance="2", reader="feed"}', values: 0x6}
+  - {series: 'rondo_outbox_max_bytes{job="a", instance="2", reader="feed"}', values: 100x6}
+  - {series: 'rondo_outbox_lag_seconds{job="b", instance="3", reader="feed"}', values: 20x6}
+  - {series: 'rondo_outbox_bytes{job="b", instance="3", reader="feed"}', values: 99x6}
+  - {series: 'rondo_outbox_full{job="b", instance="3", reader="feed"}', values: 0 1 0 1 0 1 0}
+  - {series: 'rondo_outbox_max_bytes{job="b", instance="3", reader="feed"}', values: 100x6}
+  - {series: 'rondo_outbox_lag_seconds{job="c", instance="4", reader="feed"}', values: 0 0 0 0 0 0 70}
+  - {series: 'rondo_outbox_bytes{job="c", instance="4", reader="feed"}', values: 1x6}
+  - {series: 'rondo_outbox_full{job="c", instance="4", reader="feed"}', values: 0x6}
+  - {series: 'rondo_outbox_max_bytes{job="c", instance="4", reader="feed"}', values: 100x6}
+  promql_expr_test:
+  - eval_time: 6m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoOutboxLagging", job="a", reader="feed"}'}
+    - {value: 1, labels: '{alertname="RondoOutboxNearlyFull", job="a", reader="feed"}'}
+    - {value: 1, labels: '{alertname="RondoOutboxNearlyFull", job="b", reader="feed"}'}
+    - {value: 1, labels: '{alertname="RondoOutboxFull", job="b", reader="feed"}'}
+
 - name: cluster a has a long outage, one node of cluster b still purges, and a standalone node needs no repair
   interval: 1m
   input_series:

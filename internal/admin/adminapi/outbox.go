@@ -1,0 +1,99 @@
+package adminapi
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ring"
+)
+
+// ReaderState says whether a node stores records for a reader of its outbox.
+type ReaderState string
+
+// The states of a reader.
+const (
+	ReaderOff     ReaderState = "off"
+	ReaderOn      ReaderState = "on"
+	ReaderWaiting ReaderState = "waiting" // it is turned on, but a member may run an older release
+)
+
+// Outbox is a sample of the records that a node holds for one reader.
+type Outbox struct {
+	Reader    string      `json:"reader"` // such as feed
+	State     ReaderState `json:"state"`
+	Records   int64       `json:"records"` // including copies for other nodes
+	Bytes     int64       `json:"bytes"`
+	MaxBytes  int64       `json:"max_bytes"`
+	Full      bool        `json:"full"`
+	LagMs     int64       `json:"lag_ms"`            // the age of the oldest record that this node has yet to deliver
+	Delivered int64       `json:"delivered"`         // records since the node's start
+	Failure   string      `json:"failure,omitempty"` // the latest error of a delivery, while the outbox lags or is full
+}
+
+// Lag returns LagMs as a duration.
+func (o Outbox) Lag() time.Duration { return time.Duration(o.LagMs) * time.Millisecond }
+
+// Lags reports whether the lag is longer than a failover explains.
+func (o Outbox) Lags() bool { return o.Lag() >= 15*time.Second }
+
+// Outbox returns the member's sample for a reader; zero if it has sent none.
+func (m *Member) Outbox(reader string) Outbox {
+	if i := slices.IndexFunc(m.Outboxes, func(o Outbox) bool { return o.Reader == reader }); i >= 0 {
+		return m.Outboxes[i]
+	}
+	return Outbox{}
+}
+
+// Readers returns the readers that any of the members has turned on, or holds records for.
+func Readers(members []Member) (readers []string) {
+	for i := range members {
+		for _, o := range members[i].Outboxes {
+			if (o.State != ReaderOff || o.Records > 0) && !slices.Contains(readers, o.Reader) {
+				readers = append(readers, o.Reader)
+			}
+		}
+	}
+	return readers
+}
+
+// outboxes finds the members that make no records for a reader, or fail to deliver them.
+func (j *judgement) outboxes(live []Member, reader string) {
+	having := func(is func(Outbox) bool) []Member {
+		return where(live, func(m *Member) bool { return is(m.Outbox(reader)) })
+	}
+	in := func(s ReaderState) []Member { return having(func(o Outbox) bool { return o.State == s }) }
+	if len(in(ReaderWaiting)) > 0 { // no fault, because a rolling upgrade waits for a healthy ring
+		j.find(Healthy, "The "+reader+" is turned on, but misses all writes until every member runs a release after 0.6.", "")
+	} else if off := in(ReaderOff); len(off) > 0 && len(in(ReaderOn)) > 0 {
+		j.find(Degraded, j.subject(off, "has", "have")+" the "+reader+" turned off, so it misses writes.", "Turn the "+reader+" on with CONFIG SET, which reaches all nodes.")
+	}
+	behind := func(some []Member, text, relief string) {
+		next := "Write less, or add nodes."
+		if i := slices.IndexFunc(some, func(m Member) bool { return m.Outbox(reader).Failure != "" }); i >= 0 {
+			text += " The latest error: " + strings.TrimSuffix(some[i].Outbox(reader).Failure, ".") + "."
+			next = "Remove the cause of the " + reader + "'s error."
+		}
+		j.find(Degraded, text, next+relief+" Then wait for the "+reader+": "+runWait)
+	}
+	if some := having(func(o Outbox) bool { return o.Full }); len(some) > 0 {
+		behind(some, j.subject(some, "has", "have")+" a full outbox, so writes that the "+reader+" covers are refused.", " To accept writes meanwhile, raise outbox.max-bytes.")
+	} else if some := having(Outbox.Lags); len(some) > 0 {
+		var lag time.Duration
+		for i := range some {
+			lag = max(lag, some[i].Outbox(reader).Lag())
+		}
+		behind(some, fmt.Sprintf("The %s is %v behind on %s.", reader, lag.Round(time.Second), j.names(some)), "")
+	}
+}
+
+// leavingOutboxes names the members that own no partitions any more, and stay for their records.
+func (j *judgement) leavingOutboxes() {
+	some := where(j.p.Members, func(m *Member) bool {
+		return m.Leaving && slices.ContainsFunc(m.Outboxes, func(o Outbox) bool { return o.Records > 0 })
+	})
+	if len(some) > 0 && j.p.Stage == ring.Stable.String() {
+		j.find(Healthy, j.subject(some, "leaves once its outbox is", "leave once their outboxes are")+" empty.", "")
+	}
+}
