@@ -57,6 +57,9 @@ func (o Options) checkDatabases(ctx context.Context, source, target *endpoint.Se
 		}
 	}
 	for from, to := range needed {
+		if target.Shards()[0].IsFeed(to) {
+			return fmt.Errorf("database %d of the target holds its change feed: renumber database %d with --db", to, from)
+		}
 		has, err := target.Shards()[0].HasDatabase(ctx, to)
 		if err != nil {
 			return fmt.Errorf("select database %d of the target: %w", to, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/ledger"
 	"github.com/rondokv/rondo/internal/migrate/selection"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -210,6 +211,8 @@ func (l *Loader) hasDatabase(key name) bool {
 	if key.db >= endpoint.RondoDatabases && l.target.IsRondo() {
 		l.fail(fmt.Errorf("%s: Rondo has only the databases 0 to %d\nrenumber the database with --db",
 			key, endpoint.RondoDatabases-1))
+	} else if l.target.IsFeed(key.db) {
+		l.fail(fmt.Errorf("%s: this database of the target holds its change feed\nrenumber the database with --db", key))
 	}
 	return l.err() == nil
 }
@@ -223,6 +226,9 @@ func (l *Loader) addCode(count *atomic.Int64, source []byte, words ...any) {
 }
 
 func (l *Loader) addKey(r rdb.Record) {
+	if l.target.IsFeed(r.DB) && outbox.IsStream(r.Key) { // the feed in a backup must not replace the target's feed
+		return
+	}
 	if !l.hasDatabase(name{r.DB, r.Key}) {
 		return
 	}

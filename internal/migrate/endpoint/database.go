@@ -7,6 +7,8 @@ import (
 	"math"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // maxProbed limits the databases that are searched for keys. A higher database is found only if INFO lists it.
@@ -14,6 +16,7 @@ const maxProbed = 256
 
 // Databases returns the databases that have keys, each with the server's count. The count is only good for showing progress: it can be
 // old, or 0. Kvrocks, for example, counts only on request. So SCAN decides whether a database without a count is empty.
+// A database that has only the streams of a change feed counts as empty.
 func (s Shard) Databases(ctx context.Context) (map[int]int64, error) {
 	counts, err := s.counts(ctx)
 	if err != nil {
@@ -24,11 +27,16 @@ func (s Shard) Databases(ctx context.Context) (map[int]int64, error) {
 		keys[db] = c.keys
 	}
 	err = s.eachDatabase(ctx, func(db int, conn Conn) error {
-		if keys[db] > 0 {
+		if keys[db] > 0 && !s.IsFeed(db) {
 			return nil
 		}
+		delete(keys, db)
 		scan := conn.Scan(ctx, 0, "", 100).Iterator()
-		if scan.Next(ctx) || db == 0 && Refused(scan.Err()) { // a caller that needs SCAN must meet the refusal
+		found := scan.Next(ctx)
+		for found && s.IsFeed(db) && outbox.IsStream(scan.Val()) {
+			found = scan.Next(ctx)
+		}
+		if found || db == 0 && Refused(scan.Err()) { // a caller that needs SCAN must meet the refusal
 			keys[db] = 0
 		}
 		return scan.Err()
@@ -45,7 +53,7 @@ func (s Shard) RandomKeys(ctx context.Context, most int) (map[int][]string, erro
 	keys := map[int][]string{}
 	err = s.eachDatabase(ctx, func(db int, conn Conn) error {
 		// RANDOMKEY draws until it finds a key that has not expired. That can block a Redis whose writes are paused.
-		if c := counts[db]; c.expiring > c.keys*9/10 {
+		if c := counts[db]; c.expiring > c.keys*9/10 || s.IsFeed(db) {
 			return nil
 		}
 		for range most {
@@ -61,6 +69,9 @@ func (s Shard) RandomKeys(ctx context.Context, most int) (map[int][]string, erro
 	})
 	return keys, err
 }
+
+// IsFeed reports whether a database is that of a Rondo's change feed.
+func (s Shard) IsFeed(db int) bool { return db != 0 && db == s.feedDB }
 
 // HasDatabase reports whether a client can select a database.
 func (s Shard) HasDatabase(ctx context.Context, db int) (bool, error) {

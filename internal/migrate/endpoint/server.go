@@ -49,6 +49,7 @@ func Open(ctx context.Context, e Endpoint) (*Server, error) {
 		s.Product, s.Version = "Rondo", own["rondo_version"]
 		self, others := rondoNodes(ctx, e, c, info)
 		s.Identity, s.others, s.shards = identity(e, self, others), others, []Shard{rondoShard(ctx, e, others)}
+		s.shards[0].feedDB, _ = strconv.Atoi(own["feed_db"]) // 0 for off
 		return s, nil
 	}
 	if cmp.Or(info["redis_mode"], info["server_mode"]) == "sentinel" {
@@ -114,6 +115,7 @@ type shard struct {
 	Slots    SlotRanges // nil: all keys
 	connect  func(db int) *Client
 	rondo    bool
+	feedDB   int // of a Rondo; 0: its change feed is off
 
 	mu      sync.Mutex
 	clients map[int]*Client
