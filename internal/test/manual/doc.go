@@ -3,6 +3,7 @@
 // The commands of "Run a cluster" in docs/install.md run too, with directories and shell functions in place of other machines.
 // So do the recipes that grow and replace a node in docs/operations.md, and the HAProxy example.
 // The commands of the README run against rondo dev, in a network namespace.
+// The programs of docs/feed.md run too, and its rules are checked on a standalone node and on a cluster.
 //
 // The language of a fenced block says what the block is:
 //
@@ -11,4 +12,5 @@
 //	console  lines that start with "$ " run in one shell, and the other lines are their output; "..." stands for a context
 //	go       a whole program
 //	text     the output of that program
+//	python   a whole program
 package manual
