@@ -57,8 +57,8 @@ func (o Options) checkDatabases(ctx context.Context, source, target *endpoint.Se
 		}
 	}
 	for from, to := range needed {
-		if target.Shards()[0].IsFeed(to) {
-			return fmt.Errorf("database %d of the target holds its change feed: renumber database %d with --db", to, from)
+		if err := target.Shards()[0].CheckTarget(to); err != nil {
+			return err
 		}
 		has, err := target.Shards()[0].HasDatabase(ctx, to)
 		if err != nil {

@@ -102,6 +102,9 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if row.Name == "disk.reserve" {
 			continue // it belongs to the store; package test/fulldisk shows its effect
 		}
+		if strings.HasPrefix(row.Name, "feed.") || row.Name == "outbox.max-bytes" {
+			continue // package test/manual shows their effect
+		}
 		if row.Name == "import.mode" {
 			continue // package test/migrate shows its effect
 		}

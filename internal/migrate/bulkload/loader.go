@@ -211,8 +211,8 @@ func (l *Loader) hasDatabase(key name) bool {
 	if key.db >= endpoint.RondoDatabases && l.target.IsRondo() {
 		l.fail(fmt.Errorf("%s: Rondo has only the databases 0 to %d\nrenumber the database with --db",
 			key, endpoint.RondoDatabases-1))
-	} else if l.target.IsFeed(key.db) {
-		l.fail(fmt.Errorf("%s: this database of the target holds its change feed\nrenumber the database with --db", key))
+	} else if err := l.target.CheckTarget(key.db); err != nil {
+		l.fail(fmt.Errorf("%s: %w", key, err))
 	}
 	return l.err() == nil
 }

@@ -73,6 +73,14 @@ func (s Shard) RandomKeys(ctx context.Context, most int) (map[int][]string, erro
 // IsFeed reports whether a database is that of a Rondo's change feed.
 func (s Shard) IsFeed(db int) bool { return db != 0 && db == s.feedDB }
 
+// CheckTarget returns an error if an import must not write to a database.
+func (s Shard) CheckTarget(db int) error {
+	if s.IsFeed(db) {
+		return fmt.Errorf("database %d of the target holds its change feed: renumber the source's database with --db", db)
+	}
+	return nil
+}
+
 // HasDatabase reports whether a client can select a database.
 func (s Shard) HasDatabase(ctx context.Context, db int) (bool, error) {
 	if db == 0 {

@@ -13,6 +13,9 @@ const AllDatabases = -1
 
 // Clear deletes the target's keys in some slots of a database. Nil slots stand for all keys.
 func Clear(ctx context.Context, target endpoint.Shard, slots endpoint.SlotRanges, db int) error {
+	if target.IsFeed(db) { // no import has written to it
+		return nil
+	}
 	if err := endpoint.Retry(ctx, func() error { return clearOnce(ctx, target, slots, db) }); err != nil {
 		return fmt.Errorf("delete the target's keys: %w", err)
 	}

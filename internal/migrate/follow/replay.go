@@ -33,6 +33,13 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 		f.Status.Commands.Add(1)
 		return f.changeFunctions(ctx, first)
 	}
+	for i := range run {
+		for _, key := range run[i].written {
+			if err := f.Target.CheckTarget(f.targetOf(key.DB)); err != nil {
+				return err
+			}
+		}
+	}
 	claimed, err := f.claim(ctx, run)
 	if err != nil {
 		return err

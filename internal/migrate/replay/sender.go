@@ -114,5 +114,5 @@ func confirmDatabase(ctx context.Context, target endpoint.Shard, db int) error {
 	if err != nil {
 		return fmt.Errorf("select database %d of the target: %w", db, err)
 	}
-	return nil
+	return target.CheckTarget(db)
 }

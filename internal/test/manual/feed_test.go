@@ -98,7 +98,7 @@ func checkFeed(t *testing.T, nodes ...*harness.Node) {
 	}{
 		{"start", feedRig.start}, {"sessions", feedRig.sessions}, {"copy", feedRig.copy}, {"missed entries", feedRig.missedEntries},
 		{"permissions", feedRig.permissions}, {"flushes", feedRig.flushes}, {"keyspace rules", feedRig.keyspaceRules},
-		{"tools", feedRig.tools}, {"maxmemory", feedRig.maxmemory}, {"full outbox", feedRig.fullOutbox},
+		{"tools", feedRig.tools}, {"maxmemory", feedRig.maxmemory}, {"full outbox", feedRig.fullOutbox}, {"settings", feedRig.settings},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.run(newFeedRig(t, nodes)) }) {
 			t.FailNow()

@@ -3,6 +3,7 @@
 package manual
 
 import (
+	"context"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -82,12 +83,47 @@ func (f feedRig) tools() {
 	run(f.t, rondo, "compare", there, here)
 
 	f.data.want("OK", "flushall")
-	for _, args := range [][]string{{file}, {there, "--state", filepath.Join(dir, "live")}} {
+	aof := write(f.t, dir, "log.aof", string(harness.AppendCommand(nil, "SET", "k", "v")))
+	for _, args := range [][]string{{file}, {aof}, {there, "--state", filepath.Join(dir, "live")}} {
 		out, err := exec.CommandContext(f.t.Context(), rondo, append([]string{"import", "--to", here, "--db", "0:15"}, args...)...).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), "holds its change feed") {
 			f.t.Errorf("an import into the feed's database: %v: %s", err, out)
 		}
 	}
+
+	ctx, cancel := context.WithTimeout(f.t.Context(), harness.Patience)
+	defer cancel()
+	var out strings.Builder
+	live := exec.CommandContext(ctx, rondo, "import", there, "--to", here, "--state", filepath.Join(dir, "follow"))
+	live.Stdout, live.Stderr = &out, &out
+	harness.Must(f.t, live.Start())
+	f.data.await(":1", "exists exported")
+	for _, command := range []string{"select 15", "flushdb", "set k v"} {
+		other.want("OK", command)
+	}
+	if err := live.Wait(); !strings.Contains(out.String(), "holds its change feed") {
+		f.t.Errorf("the source begins to use the feed's database: %v: %s", err, &out)
+	}
+	f.feed.want("name g ", "xinfo groups "+feedStream)
+	f.data.want("OK", "flushall")
+}
+
+// settings leaves the feed with two streams. The tag {a} has a slot of the second stream.
+func (f feedRig) settings() {
+	const second = "xrange rondo:feed:1 - +"
+	f.data.want("OK", "config set feed.streams 2 feed.events h feed.prefixes", `["{a}:", other]`)
+	for _, command := range []string{"hset {a}uncovered f v", "sadd {a}:set m", "hset {a}:first f v"} {
+		f.data.want(":1", command)
+	}
+	f.feed.await("key {a}:first ", second)
+	if got := f.feed.do(second); strings.Contains(got, "uncovered") || strings.Contains(got, "sadd") {
+		f.t.Errorf("the feed has uncovered events: %s", got)
+	}
+	f.data.want("OK", "config set feed.keep 1s")
+	harness.Until(f.t, harness.Patience, "the first entry is removed", func() bool {
+		f.data.want("^:", "hincrby {a}:later f 1")
+		return !strings.Contains(f.feed.do(second), "{a}:first")
+	})
 }
 
 // longKey returns a name whose event is large.
