@@ -57,6 +57,9 @@ func (o Options) checkDatabases(ctx context.Context, source, target *endpoint.Se
 		}
 	}
 	for from, to := range needed {
+		if err := target.Shards()[0].CheckTarget(to); err != nil {
+			return err
+		}
 		has, err := target.Shards()[0].HasDatabase(ctx, to)
 		if err != nil {
 			return fmt.Errorf("select database %d of the target: %w", to, err)

@@ -21,6 +21,8 @@ type members struct{ down bool }
 
 func (m *members) reachesAll() bool { return !m.down }
 
+func (*members) checkFeed(uint8) error { return nil }
+
 func withCatalog(cfg conf.Config, records *catalog.Catalog) *settings {
 	return newSettings(cfg, settingsOptions{
 		log: slog.New(slog.DiscardHandler), level: new(slog.LevelVar), records: records, ring: new(members), source: conf.Loaded{}.Source,
@@ -99,6 +101,9 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		}
 		if row.Name == "disk.reserve" {
 			continue // it belongs to the store; package test/fulldisk shows its effect
+		}
+		if strings.HasPrefix(row.Name, "feed.") || row.Name == "outbox.max-bytes" {
+			continue // package test/manual shows their effect
 		}
 		if row.Name == "import.mode" {
 			continue // package test/migrate shows its effect
