@@ -97,7 +97,7 @@ func serveWrite(f *FastPath, p *Partition, from object.NodeID, m *wire.Write) bo
 // mergeRow puts the merged row into the batch. If it returns false, the batch is empty.
 func mergeRow(f *FastPath, en *local.Env, m *wire.Write) bool {
 	theirs, row, s := &f.theirs, &m.Rows[0], &f.step.Bufs
-	if local.DecodeInto(theirs, row) != nil {
+	if rows.DecodeInto(theirs, row) != nil {
 		return false
 	}
 	k := loadOwn(f, en, m.Slot, row.Ref, theirs.Row.Tombstone)

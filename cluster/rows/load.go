@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
@@ -228,4 +229,30 @@ func (key Key) Recount() error {
 		err = key.eachElement(false, yield)
 	})
 	return err
+}
+
+// DecodeInto adds one row on the wire to the state of its key.
+func DecodeInto(k *object.KeyState, r *wire.Row) error {
+	if len(r.Sub) > 0 {
+		var e object.ElementRow
+		if err := e.DecodeRow(r.Bytes); err != nil {
+			return err
+		}
+		if object.IsPiece(r.Sub) {
+			return object.ReceivePiece(k, &e)
+		}
+		_, err := k.MergeElement(r.Sub, &e)
+		return err
+	}
+	hasElements := k.Row.HasElements // an element row came first
+	k.Row = object.KeyRow{}
+	if err := k.Row.DecodeRow(r.Bytes); err != nil {
+		return err
+	}
+	if k.Row.Value.Unloaded != 0 {
+		return fmt.Errorf("%w: a row without its detached string", object.ErrCorrupt)
+	}
+	k.Row.StripLocal()
+	k.Row.HasElements = hasElements
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/backup/moment"
 )
 
 func newAdminRestore(p process) *cobra.Command {
@@ -19,10 +20,11 @@ func newAdminRestore(p process) *cobra.Command {
 	var req adminapi.RestoreRequest
 	cancel, finish := false, false
 	cmd := &cobra.Command{
-		Use:   "restore <name>",
+		Use:   "restore [name]",
 		Short: "Replace the data of a running cluster with a backup",
 		Long: `Restore a backup from a repository onto a running cluster of any size, or onto a standalone
-node. The name "latest" stands for the newest backup.
+node. The name "latest" stands for the newest backup. With --at, the continuous backup is
+restored to that time, and no name is needed.
 
 Each node downloads its part beside its present data. When all nodes are ready, they restart
 on the restored data. The backup's users and cluster-wide settings apply too.
@@ -30,19 +32,20 @@ If the command fails or is interrupted before that, the cluster is unchanged.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case (cancel || finish) == (len(args) == 1):
-				return errors.New(`name a backup, such as "latest", or else give --cancel or --finish`)
+			case (cancel || finish) == (len(args) == 1 || req.At != nil):
+				return errors.New(`name a backup, such as "latest", or a time with --at, or else give --cancel or --finish`)
 			case cancel:
 				return r.single(cmd.Context(), adminapi.RestoreCancel, "The downloaded data is deleted.\n")
 			case finish:
 				return r.single(cmd.Context(), adminapi.RestoreFinish, "The node restarts on the restored data.\n")
 			}
-			req.Step, req.Name = adminapi.RestoreBegin, args[0]
+			req.Step, req.Name = adminapi.RestoreBegin, strings.Join(args, "")
 			return r.run(cmd.Context(), req)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&req.From, "from", "", "the repository: a directory that all nodes share, or s3://bucket/prefix (default: the node's backup.to)")
+	bindAt(cmd, &req.At)
 	f.BoolVar(&req.Replace, "replace", false, "restore although the cluster has keys, and delete them")
 	f.BoolVar(&req.Rename, "rename", false, "restore although the backup is of a cluster with another cluster.name")
 	f.BoolVar(&req.Reshape, "reshape", false, "keep this cluster's members, racks and replica count even if it has as many nodes as the backup")
@@ -78,7 +81,11 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 		return err
 	}
 	r.id, r.reshaped = p.ID, p.Reshaped
-	text := fmt.Sprintf("Restoring %s, made at %s.\n", p.Name, p.Began.Format(time.RFC3339)) + restoreWarnings(p.Warnings)
+	text := fmt.Sprintf("Restoring %s, made at %s.\n", p.Name, p.Began.Format(time.RFC3339))
+	if !p.At.IsZero() {
+		text += replayText(p.At) + "\n"
+	}
+	text += restoreWarnings(p.Warnings)
 	if err = r.print(nil, text); err == nil {
 		p.Nodes, err = r.download(ctx)
 	}
@@ -207,7 +214,11 @@ func restoreTable(p *adminapi.RestoreStatus, names map[string]string) string {
 	for _, l := range p.Nodes {
 		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Client, l.Member, l.Becomes, megabytes(uint64(l.All)), orDash(names[l.Becomes]))
 	}
-	text := aligned(table) + "The cluster serves the backup " + p.Name + ".\n"
+	served := p.Name
+	if !p.At.IsZero() {
+		served += ", with the writes before " + moment.Format(p.At)
+	}
+	text := aligned(table) + "The cluster serves the backup " + served + ".\n"
 	if p.Absent > 0 && p.Reshaped {
 		text += "The backup lacks " + adminapi.Count(p.Absent, "member", "members") + ", so the keys were restored from the other replicas.\n"
 	} else if p.Absent > 0 {

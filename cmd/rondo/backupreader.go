@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -22,10 +23,12 @@ type backupReader struct {
 	p        process
 	names    []string // one name in a repository, or the directories of a local backup
 	location string
+	at       *time.Time // see bindAt; nil: only the backup
 	options  extract.Options
 }
 
 func (r *backupReader) bind(cmd *cobra.Command) {
+	bindAt(cmd, &r.at)
 	bindSelection(cmd, &r.options.Keys)
 	cmd.Flags().StringVar(&r.options.TempDir, "temp-dir", "", "directory with space for one unencrypted copy of the backup's data (default: TMPDIR, or /tmp)")
 	conf.BindSome(cmd.Flags(), isRepositorySetting)
@@ -35,11 +38,14 @@ func (r *backupReader) bind(cmd *cobra.Command) {
 // read calls use with the open backup, and then deletes its temporary files.
 func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func(*extract.Backup) error) (err error) {
 	o := r.options
-	if o.Members, err = r.members(cmd); err != nil {
+	if o.Members, err = r.members(cmd, &o.Replay); err != nil {
 		return err
 	}
 	m := o.Members[0].Manifest
 	progress.say(fmt.Sprintf("Reading the backup %s, made at %s.", m.Name, m.Began.UTC().Format(time.RFC3339)))
+	if r.at != nil {
+		progress.say(replayText(repository.Point{Replayed: o.Replay.Period}.Time()))
+	}
 	o.Version = version()
 	o.Warn = func(text string) { progress.say("Warning: " + text + ".") }
 	o.Progress = func(done, all int64) { progress.show("unpacking", percent(done, all)) }
@@ -63,8 +69,12 @@ func orInterrupted(cmd *cobra.Command, err error) error {
 	return err
 }
 
-func (r *backupReader) members(cmd *cobra.Command) ([]merge.Member, error) {
-	name := r.names[0]
+// chosen reports whether the flags name a backup or a time.
+func (r *backupReader) chosen() bool { return len(r.names) > 0 || r.at != nil }
+
+// members returns the members of the backup. With --at, it also sets replay.
+func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merge.Member, error) {
+	name := cmp.Or(r.names...)
 	switch local := len(r.names) > 1 || strings.ContainsRune(name, os.PathSeparator); {
 	case slices.Contains(r.names, ""):
 		return nil, errors.New("the name of the backup is empty: give a name, such as latest")
@@ -72,6 +82,8 @@ func (r *backupReader) members(cmd *cobra.Command) ([]merge.Member, error) {
 		return nil, fmt.Errorf("%s is a repository: give it with --from, and name a backup, such as latest", name)
 	case local && r.location != "":
 		return nil, errors.New("with --from, name one backup of that repository. The directories of a local backup need no --from")
+	case local && r.at != nil:
+		return nil, errors.New("--at needs a repository, because a local backup has no later writes")
 	case local:
 		return localMembers(r.names)
 	}
@@ -80,18 +92,31 @@ func (r *backupReader) members(cmd *cobra.Command) ([]merge.Member, error) {
 		return nil, err
 	}
 	location := cmp.Or(r.location, l.BackupTo)
-	if location == "" {
+	if location == "" && r.at != nil {
+		return nil, errors.New("name the repository with --from, or give a --config that sets backup.to")
+	} else if location == "" {
 		return nil, fmt.Errorf("name the repository with --from, or give a --config that sets backup.to. For a local backup, write its directory as ./%s", name)
 	}
 	repo, err := repository.Open(cmd.Context(), location, repository.OptionsOf(l.Config, r.p.env))
 	if err != nil {
 		return nil, err
 	}
-	b, err := repo.Find(cmd.Context(), name)
+	b, err := r.find(cmd.Context(), repo, name, replay)
 	if err != nil {
 		return nil, err
 	}
 	return merge.Remote(cmd.Context(), repo, b)
+}
+
+func (r *backupReader) find(ctx context.Context, repo *repository.Repository, name string, replay *merge.Replay) (repository.Backup, error) {
+	if r.at == nil {
+		return repo.Find(ctx, name)
+	}
+	b, point, err := repo.FindAt(ctx, repository.Query{At: *r.at, Name: name})
+	if err == nil {
+		*replay, err = merge.RemoteReplay(ctx, repo, b, point)
+	}
+	return b, err
 }
 
 func localMembers(dirs []string) (members []merge.Member, err error) {

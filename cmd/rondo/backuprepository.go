@@ -87,7 +87,7 @@ func newBackupList(p process) *cobra.Command {
 	o := &repositoryFlags{p: p}
 	return o.bind(&cobra.Command{
 		Use:     "list [location]",
-		Short:   "List the backups in a repository, oldest first",
+		Short:   "List the backups in a repository, and the restorable times",
 		Example: "  rondo backup list s3://backups/rondo\n  rondo backup list --config /etc/rondo/rondo.yml",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -99,7 +99,12 @@ func newBackupList(p process) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.print(map[string]any{"backups": backupRows(all)}, cmp.Or(backupsTable(all), "The repository has no backups.\n"))
+			archives, err := repo.Archives(cmd.Context(), all)
+			if err != nil {
+				return err
+			}
+			text := cmp.Or(backupsTable(all), "The repository has no backups.\n") + archivesText(archives)
+			return o.print(map[string]any{"backups": withRanges(backupRows(all), archives)}, text)
 		},
 	})
 }
@@ -111,6 +116,7 @@ func newBackupVerify(p process) *cobra.Command {
 		Short: "Read every byte of a backup, or of all backups, and report damage",
 		Long: `Read every file of a backup and compare it with its checksum. Without a name, all finished
 backups are verified. The name latest stands for the newest backup.
+The later writes in the continuous backup are verified too.
 An encrypted backup needs --backup.key-file.
 
 A damaged file is marked in the repository, so that the next backup does not rely on it.

@@ -7,7 +7,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/backup/archive"
+	"github.com/rondokv/rondo/internal/backup/moment"
 	"github.com/rondokv/rondo/internal/backup/repository"
 )
 
@@ -25,6 +28,19 @@ type backupRow struct {
 	Missing []memberRow `json:"missing"`
 
 	PublicKeys []string `json:"public_keys,omitempty"`
+
+	Restorable []rangeRow `json:"restorable,omitzero"`
+	Flushes    []flushRow `json:"flushes,omitzero"`
+}
+
+type rangeRow struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+type flushRow struct {
+	At        string `json:"at"`
+	Databases []int  `json:"databases"`
 }
 
 type memberRow struct {
@@ -83,6 +99,63 @@ func backupsTable(all []repository.Backup) string {
 		}
 	}
 	return aligned(table + "\n")
+}
+
+func readingText(h object.HLC) string { return moment.Format(repository.TimeOf(h)) }
+
+func flushRows(a *repository.Archive, p archive.Period) []flushRow {
+	rows := []flushRow{}
+	for _, f := range a.Flushes(p) {
+		row := flushRow{At: readingText(f.From)}
+		for db := range f.Databases.All() {
+			row.Databases = append(row.Databases, int(db))
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// withRanges completes the rows of the backups that an archive continues.
+func withRanges(rows []backupRow, archives []*repository.Archive) []backupRow {
+	for _, a := range archives {
+		for _, b := range a.Bases {
+			row := &rows[slices.IndexFunc(rows, func(r backupRow) bool { return r.Name == b.Name && r.ID == b.ID })]
+			row.Flushes = []flushRow{}
+			for _, p := range b.Ranges {
+				row.Restorable = append(row.Restorable, rangeRow{readingText(p.From), readingText(p.To)})
+				row.Flushes = append(row.Flushes, flushRows(a, p)...)
+			}
+		}
+	}
+	return rows
+}
+
+func archivesText(archives []*repository.Archive) (text string) {
+	for _, a := range archives {
+		for i, p := range a.Ranges() {
+			if i == 0 {
+				text += fmt.Sprintf("\nThe continuous backup of the cluster %s, since the backup %s:\n", a.Bases[0].Cluster, a.Bases[0].Name)
+			}
+			text += repository.RangeLine(p) + "\n"
+			for _, f := range flushRows(a, p) {
+				text += "flush       " + f.At + "  " + databasesText(f.Databases) + "\n"
+			}
+		}
+		if !a.Growing && time.Since(a.Reported) < time.Hour { // a cluster that has ended needs nothing
+			text += fmt.Sprintf("\nThe cluster with the id %q needs a backup before its new writes can be restored: run rondo admin backup.\n", a.Ring)
+		}
+	}
+	return text
+}
+
+func databasesText(dbs []int) string {
+	switch len(dbs) {
+	case object.DBCount:
+		return "all databases"
+	case 1:
+		return fmt.Sprint("database ", dbs[0])
+	}
+	return "databases " + strings.Trim(fmt.Sprint(dbs), "[]")
 }
 
 func verifiedJSON(v *repository.Verified) map[string]any {

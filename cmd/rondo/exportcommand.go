@@ -38,7 +38,7 @@ func newExport(p process) *cobra.Command {
 
 Clients may go on writing, but the file is then not a snapshot of one moment.
 
-With --backup, no node needs to run, and --prefix and --db can select keys.
+With --backup or --at, no node needs to run, and --prefix and --db can select keys.
 
 The file loads in Redis 7.0, Redis 8 and Valkey 9, unless hash fields have TTLs or a stream has a value of exactly 16,378 bytes.
 JSON documents need a server with the JSON module, and Bloom filters need Rondo.
@@ -55,7 +55,7 @@ The summary at the end names the servers that can load the file. Use --for to ch
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, p, args[0]) },
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.from, "from", "redis://127.0.0.1:6379", "URL of any node, on either client port; with --backup, the repository, unless backup.to names it")
+	flags.StringVar(&f.from, "from", "redis://127.0.0.1:6379", "URL of any node, on either client port; with --backup or --at, the repository, unless backup.to names it")
 	flags.StringVar(&f.target, "for", "any", "server that will load the file: any, redis7, redis8, valkey9 or rondo")
 	flags.BoolVar(&f.options.Format.SkipFilters, "skip-filters", false, "leave out the Bloom filters, which only Rondo can load, and list them")
 	flags.BoolVar(&f.options.Format.SkipDocuments, "skip-json", false, "leave out the JSON documents, which need a server with the JSON module, and list them")
@@ -80,19 +80,19 @@ func (f *exportFlags) parseMode(text string) error {
 
 // check refuses flags that would have no effect.
 func (f *exportFlags) check(flags *pflag.FlagSet) (err error) {
-	ofBackup := len(f.backup.names) > 0
+	ofBackup := f.backup.chosen()
 	if !ofBackup && (repository.IsS3(f.from) || repository.Exists(f.from)) {
 		return fmt.Errorf("%s is a repository: add --backup latest, or the name of another backup", f.from)
 	}
 	if ofBackup && flags.Changed("from") && endpoint.IsURL(f.from) && !repository.IsS3(f.from) {
-		return errors.New("with --backup, --from names a repository: a directory, or s3://bucket/prefix")
+		return errors.New("with --at or with --backup, --from names a repository: a directory, or s3://bucket/prefix")
 	}
 	flags.Visit(func(flag *pflag.Flag) {
 		switch flag.Name {
 		case "from", "for", "drop-field-ttls", "skip-filters", "skip-json", "force", "mode", "help":
 		case "level", "password", "cacert", "cert", "key", "insecure":
 			if ofBackup {
-				err = fmt.Errorf("--%s is for a running node, and does not work with --backup", flag.Name)
+				err = fmt.Errorf("--%s is for a running node, and does not work with --backup or --at", flag.Name)
 			}
 		default:
 			if !ofBackup {
@@ -117,7 +117,7 @@ func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 	f.file.Path, f.file.Warn = path, func(text string) { progress.say("Warning: " + text + ".") }
 	var s export.Summary
 	write := func(out io.Writer) (err error) {
-		if len(f.backup.names) > 0 {
+		if f.backup.chosen() {
 			s, err = f.fromBackup(cmd, out, progress)
 		} else {
 			s, err = f.fromNode(cmd.Context(), p, out)

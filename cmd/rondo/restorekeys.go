@@ -26,19 +26,20 @@ type keyRestore struct {
 func newRestoreKeys(p process) *cobra.Command {
 	r := &keyRestore{backupReader: backupReader{p: p}}
 	cmd := &cobra.Command{
-		Use:   "restore-keys BACKUP...",
+		Use:   "restore-keys [BACKUP...]",
 		Short: "Restore a key prefix or a database into a running cluster",
 		Long: `Copy the selected keys of a backup into a running cluster. Keys that exist are kept, unless you add --replace.
 All other keys, and the users, settings and function libraries, stay as they are.
 
-BACKUP is a name in a repository, such as latest. For a local backup, give the path of each node's directory.`,
+BACKUP is a name in a repository, such as latest. For a local backup, give the path of each node's directory.
+With --at, the keys are as they were at that time, and BACKUP is optional.`,
 		Example: `  rondo backup restore-keys latest --from s3://backups/rondo \
     --prefix cart: --to redis://db1:6379
   rondo backup restore-keys /copies/*/monday --db 2:9 --to redis://db1:6379`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case len(args) == 0:
-				return errors.New("name a backup, such as latest")
+			case len(args) == 0 && r.at == nil:
+				return errors.New("name a backup, such as latest, or a time with --at")
 			case r.all && !r.options.Keys.All():
 				return errors.New("give either --all or a selection of keys")
 			case !r.all && r.options.Keys.All():

@@ -38,6 +38,8 @@ type Restoring struct {
 	Check func(*engine.Store) error
 	// CheckRing may refuse the restored ring, or return warnings; it may be nil. It is not called for a backup without a ring.
 	CheckRing func(*engine.Store, *founding.Document) (warnings []string, err error)
+	// Warn returns more warnings about the restored store; it may be nil.
+	Warn func(*engine.Store) []string
 	// Progress is told how many bytes of all are in place.
 	Progress func(done, all int64)
 }
@@ -48,7 +50,7 @@ type Restored struct {
 	Ring     *founding.Document // nil: it will make one of its own
 	Manifest *Manifest
 	Renamed  bool     // the ring has another name than in the backup, and does not dial the old addresses
-	Warnings []string // of Restoring.CheckRing
+	Warnings []string // of Restoring.Warn and CheckRing
 
 	ids map[object.NodeID]object.NodeID // the new ids of the members
 }
@@ -150,6 +152,9 @@ func (r *Restoring) change(s *engine.Store, out *Restored) error {
 			return err
 		}
 	}
+	if r.Warn != nil {
+		out.Warnings = r.Warn(s)
+	}
 	if out.Ring == nil {
 		return nil
 	}
@@ -158,7 +163,7 @@ func (r *Restoring) change(s *engine.Store, out *Restored) error {
 		if err != nil {
 			return err
 		}
-		out.Warnings = warnings
+		out.Warnings = append(out.Warnings, warnings...)
 	}
 	return member.Restore(s, out.Ring, out.Node, out.Renamed)
 }

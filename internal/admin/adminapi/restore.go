@@ -24,6 +24,10 @@ type RestoreRequest struct {
 	Replace bool        `json:"replace,omitempty"` // the ring may have keys
 	Rename  bool        `json:"rename,omitempty"`  // the backup may be of another cluster.name
 	Reshape bool        `json:"reshape,omitempty"` // merge the members even if there is one for each node
+
+	// At asks for the writes before a time, and makes Name optional. The zero time is the latest restorable time.
+	// Older releases refuse a request with an unknown field.
+	At *time.Time `json:"at,omitempty"`
 }
 
 // RestoreStatus is the reply to a RestoreRequest.
@@ -34,6 +38,7 @@ type RestoreStatus struct {
 	// Only the reply to RestoreBegin has these fields.
 	Name     string    `json:"name,omitempty"`
 	Began    time.Time `json:"began,omitzero"`
+	At       time.Time `json:"at,omitzero"`        // the writes before this time are replayed
 	Absent   int       `json:"absent,omitempty"`   // members that were down during the backup
 	Reshaped bool      `json:"reshaped,omitempty"` // each node merges its share from all members
 	Warnings []string  `json:"warnings,omitempty"`

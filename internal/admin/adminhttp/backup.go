@@ -102,7 +102,7 @@ func (api *API) makeBackup(name string, paused *pausedBackup, up *upload) {
 	var err error
 	if up != nil {
 		err = api.uploadBackup(up, paused)
-	} else if _, err = api.takeBackup(name, paused, false); err == nil {
+	} else if _, err = api.takeBackup(name, paused, nil); err == nil {
 		api.history.succeeded()
 	}
 	if err != nil {
@@ -124,17 +124,19 @@ func (api *API) makeBackup(name string, paused *pausedBackup, up *upload) {
 	b.update(func(l *adminapi.NodeBackup) { l.Stage = adminapi.BackupDone })
 }
 
-// takeBackup makes the copy in the data directory, and its checksums.
-func (api *API) takeBackup(name string, paused *pausedBackup, staged bool) (*backup.Manifest, error) {
+// takeBackup makes the copy in the data directory, and its checksums. up is nil for a local backup.
+func (api *API) takeBackup(name string, paused *pausedBackup, up *upload) (*backup.Manifest, error) {
 	b := api.backups
 	t := api.node.Backup
-	t.Rate, t.Staged = api.node.BackupRate(), staged
+	t.Rate, t.Staged = api.node.BackupRate(), up != nil
 	t.Name, t.Settle = name, api.settleTransactions
 	if paused != nil {
 		t.Settle, t.Confirm = paused.beforeCopy, paused.whenFixed
 	}
 	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
+	copied := up.beginCheckpoint(api.servingCore())
 	return t.Take(b.stop, api.node.Store, func(d *founding.Document) {
+		copied()
 		api.history.running() // not earlier: this sync would lengthen the pause
 		b.update(func(l *adminapi.NodeBackup) {
 			l.Stage = adminapi.BackupChecking

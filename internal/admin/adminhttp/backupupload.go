@@ -8,7 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/repository"
@@ -25,6 +27,16 @@ const (
 type upload struct {
 	*repository.Upload
 	location string
+}
+
+// beginCheckpoint notes the node's clock now, and again when end is called. It does nothing if up or core is nil.
+func (up *upload) beginCheckpoint(core *cluster.Node) (end func()) {
+	if up == nil || core == nil {
+		return func() {}
+	}
+	c := &up.Checkpoint
+	c.Taken.From, c.PartitionSlots = max(core.Present(), core.Latest()), object.SlotCount/core.Ring().Partitions()
+	return func() { c.Taken.To = max(c.Taken.From, core.Present(), core.Latest()) }
 }
 
 // uploadOf returns the last backup, if it has that name and goes to a repository.
@@ -202,7 +214,7 @@ func (api *API) uploadBackup(up *upload, paused *pausedBackup) error {
 		b.update(func(l *adminapi.NodeBackup) { l.Done, l.Uploaded = stored, uploaded })
 	}
 	finished, err := up.Run(b.stop, backup.Staging(dir), func() (*backup.Manifest, error) {
-		m, err := api.takeBackup(up.Backup.Name, paused, true)
+		m, err := api.takeBackup(up.Backup.Name, paused, up)
 		if err == nil {
 			b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Done, l.All = adminapi.BackupUploading, 0, m.Bytes() })
 		} else if paused != nil {

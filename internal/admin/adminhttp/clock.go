@@ -3,6 +3,7 @@ package adminhttp
 import (
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/hlc"
 )
 
@@ -27,12 +28,20 @@ func (api *API) guessesTime() bool {
 
 // times returns the times of the node's clock; false while the node starts.
 func (api *API) times() (hlc.Times, bool) {
+	if core := api.servingCore(); core != nil {
+		return core.Times(), true
+	}
+	return hlc.Times{}, false
+}
+
+// servingCore returns nil while the node starts.
+func (api *API) servingCore() *cluster.Node {
 	switch _, m := api.progress(); {
 	case api.node.Server() == nil:
 	case m != nil && m.Core() != nil:
-		return m.Core().Times(), true
+		return m.Core()
 	case api.node.State == nil:
-		return api.node.Core().Times(), true
+		return api.node.Core()
 	}
-	return hlc.Times{}, false
+	return nil
 }

@@ -13,40 +13,60 @@ import (
 type MissingError struct {
 	Node   object.NodeID
 	Number uint64
+	Until  object.HLC // a restore up to this time does not need the segment
 }
 
 func (e *MissingError) Error() string {
 	return fmt.Sprintf("segment %d of node %016x is missing", e.Number, uint64(e.Node))
 }
 
-// Choose returns the segments that may have records of a period, roughly in the order of their upload. counts is Timeline.Segments.
+// Choose returns the segments that may have records of a period, roughly in the order of their upload. counts is Timeline.Counts.
 // Segments beyond these counts are left out, so all nodes of a restore choose alike. REQUIRES: listed is newer than counts.
 func Choose(listed []Segment, counts map[object.NodeID]uint64, replayed Period) (chosen []Segment, _ error) {
-	byNode := make(map[object.NodeID][]Segment)
-	for _, s := range listed {
-		byNode[s.Node] = append(byNode[s.Node], s)
+	if !slices.IsSortedFunc(listed, Compare) {
+		listed = slices.SortedFunc(slices.Values(listed), Compare)
 	}
-	for _, node := range sortedKeys(counts) {
-		first, last := FirstNeeded(byNode[node], replayed.From), counts[node]
-		for _, s := range byNode[node] {
-			if s.Until >= replayed.To && s.Number <= counts[node] {
-				last = min(last, s.Number-1)
-			}
-		}
-		found := make(map[uint64]bool)
-		for _, s := range byNode[node] {
+	if gaps := Gaps(listed, counts, replayed); len(gaps) > 0 {
+		return nil, &gaps[0]
+	}
+	for ofNode := range ByNode(listed) {
+		first, last := needed(ofNode, counts[ofNode[0].Node], replayed)
+		for _, s := range ofNode {
 			if first <= s.Number && s.Number <= last {
-				chosen, found[s.Number] = append(chosen, s), true
-			}
-		}
-		for n := first; n <= last; n++ {
-			if !found[n] {
-				return nil, &MissingError{node, n}
+				chosen = append(chosen, s)
 			}
 		}
 	}
 	slices.SortStableFunc(chosen, func(a, b Segment) int { return cmp.Compare(a.Until, b.Until) })
 	return chosen, nil
+}
+
+// needed returns the numbers of a node's segments that may have records of a period.
+func needed(ofNode []Segment, count uint64, replayed Period) (first, last uint64) {
+	for _, s := range ofNode {
+		if s.Until >= replayed.To {
+			count = min(count, s.Number-1)
+		}
+	}
+	return FirstNeeded(ofNode, replayed.From), count
+}
+
+// Gaps returns the first segment of each node that Choose would miss. REQUIRES: sorted is in the order of Compare.
+func Gaps(sorted []Segment, counts map[object.NodeID]uint64, replayed Period) (gaps []MissingError) {
+	for _, node := range sortedKeys(counts) {
+		ofNode := segmentsOf(sorted, node)
+		first, last := needed(ofNode, counts[node], replayed)
+		gap := MissingError{Node: node, Number: first}
+		for _, s := range ofNode {
+			if s.Number <= gap.Number {
+				gap.Number, gap.Until = max(gap.Number, s.Number+1), max(gap.Until, s.Until)
+			}
+		}
+		if gap.Number <= last {
+			gaps = append(gaps, gap)
+		}
+	}
+	return gaps
 }
 
 // FirstNeeded returns the number of a node's first segment that may have records from a time on. The name of that segment proves that the
@@ -71,22 +91,30 @@ const commitMillis = 5 * 60_000
 type Selection struct {
 	Period
 	parts map[outbox.ID][]object.HLC // the stamps of the records of each late transaction
+	late  object.HLC                 // the first cut whose transaction may have been committed after the period
 }
-
-// late returns the first cut whose transaction may have been committed after the period.
-func (s *Selection) late() object.HLC { return s.To.Add(-commitMillis) }
 
 // Late returns the chosen segments that Count needs.
 func (s *Selection) Late(chosen []Segment) []Segment {
+	s.late = s.To.Add(-commitMillis)
+	var before object.HLC
+	for _, c := range chosen {
+		if c.Earlier < s.late {
+			before = max(before, c.Earlier)
+		}
+	}
+	if before.EraID() != s.late.EraID() { // the last minutes may reach into an earlier era
+		s.late = before.Add(-commitMillis)
+	}
 	first := make(map[object.NodeID]uint64)
 	for i, c := range chosen {
-		first[c.Node] = max(first[c.Node], FirstNeeded(chosen[i:i+1], s.late()))
+		first[c.Node] = max(first[c.Node], FirstNeeded(chosen[i:i+1], s.late))
 	}
 	return slices.DeleteFunc(slices.Clone(chosen), func(c Segment) bool { return c.Number < first[c.Node] })
 }
 
 func (s *Selection) mayBePartial(rows outbox.Rows) bool {
-	return rows.Parts > 1 && rows.Cut >= s.late()
+	return rows.Parts > 1 && rows.Cut >= s.late
 }
 
 // Count notes a record.

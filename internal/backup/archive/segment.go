@@ -1,9 +1,12 @@
 package archive
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
+	"sort"
 
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/engine/object"
@@ -18,6 +21,30 @@ type Segment struct {
 	Earlier object.HLC // no segment of the node with a lower number has a later cut
 	Until   object.HLC // a restore up to this time needs neither this segment nor a later segment of the node
 	Sum     string     // of the stored file, in hex
+
+	Bytes, StoredMillis int64 // from a listing; the time is by the storage's clock
+}
+
+// Compare orders segments by node and number.
+func Compare(a, b Segment) int {
+	return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Number, b.Number), cmp.Compare(a.Until, b.Until), cmp.Compare(a.Sum, b.Sum))
+}
+
+// ByNode yields the segments of each node. REQUIRES: sorted is in the order of Compare.
+func ByNode(sorted []Segment) iter.Seq[[]Segment] {
+	return func(yield func([]Segment) bool) {
+		for rest := sorted; len(rest) > 0; {
+			ofNode := segmentsOf(rest, rest[0].Node)
+			if rest = rest[len(ofNode):]; !yield(ofNode) {
+				return
+			}
+		}
+	}
+}
+
+func segmentsOf(sorted []Segment, node object.NodeID) []Segment {
+	sorted = sorted[sort.Search(len(sorted), func(i int) bool { return sorted[i].Node >= node }):]
+	return sorted[:sort.Search(len(sorted), func(i int) bool { return sorted[i].Node > node })]
 }
 
 const nameFormat = "%012d-%016x-%016x-%s"

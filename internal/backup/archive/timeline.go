@@ -117,6 +117,64 @@ func (t *Timeline) ByEra(p Period) (parts []Period) {
 	return parts
 }
 
+// BeganAfter reports whether the archive is sure never to continue a backup, because it was turned on later.
+func (t *Timeline) BeganAfter(taken Period) bool {
+	return len(t.Eras) > 0 && taken.From < t.Eras[0].From && !slices.ContainsFunc(sortedKeys(t.members), func(id object.NodeID) bool { return t.reports[id] == nil })
+}
+
+// MayGrow reports whether later reports can extend the range of a backup.
+func (t *Timeline) MayGrow(taken Period) bool {
+	return !t.BeganAfter(taken) && (len(t.Complete) == 0 || t.Complete[len(t.Complete)-1].From <= taken.From)
+}
+
+// Ranges returns the times that a backup reaches with the records up to end. A time is the first reading of a millisecond, and stands for
+// all earlier writes.
+func (t *Timeline) Ranges(taken Period, end object.HLC) (ranges []Period) {
+	for _, p := range t.ByEra(Period{taken.To, end + 1}) {
+		if p = (Period{p.From.Add(1), p.To.Add(0)}); p.From <= p.To {
+			ranges = append(ranges, p)
+		}
+	}
+	return ranges
+}
+
+// Join sorts periods, and joins those that overlap.
+func Join(all []Period) (joined []Period) {
+	slices.SortFunc(all, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
+	for _, p := range all {
+		if n := len(joined); n > 0 && p.From <= joined[n-1].To {
+			joined[n-1].To = max(joined[n-1].To, p.To)
+		} else {
+			joined = append(joined, p)
+		}
+	}
+	return joined
+}
+
+// needless returns how many segments of a node have only cuts before a time, by the node's report.
+func (t *Timeline) needless(node object.NodeID, from object.HLC) uint64 {
+	if r := t.reports[node]; r != nil && r.Latest < from {
+		return r.Segments[node]
+	}
+	return 0
+}
+
+// Counts is Segments without the nodes that have uploaded no record from a time on. A prune may have deleted all their segments.
+func (t *Timeline) Counts(from object.HLC) map[object.NodeID]uint64 {
+	counts := map[object.NodeID]uint64{}
+	for _, node := range sortedKeys(t.Segments) {
+		if t.Segments[node] > t.needless(node, from) {
+			counts[node] = t.Segments[node]
+		}
+	}
+	return counts
+}
+
+// FirstKept is FirstNeeded, except that a report can prove a node's last segment needless too. REQUIRES: ofNode is not empty.
+func (t *Timeline) FirstKept(ofNode []Segment, from object.HLC) uint64 {
+	return max(FirstNeeded(ofNode, from), t.needless(ofNode[0].Node, from)+1)
+}
+
 // joinFlushes sorts the stamps of flushes, and joins those that probably belong to one command.
 func joinFlushes(all []Flush) (joined []Flush) {
 	slices.SortFunc(all, func(a, b Flush) int { return cmp.Compare(a.From, b.From) })

@@ -1,6 +1,7 @@
 package extract
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -25,6 +26,7 @@ import (
 // Options say which keys to read from which backup.
 type Options struct {
 	Members []merge.Member
+	Replay  merge.Replay
 	Keys    selection.Selection
 	TempDir string // empty: the system's directory
 	Version string // of Rondo
@@ -61,9 +63,9 @@ func Open(ctx context.Context, o Options) (*Backup, error) {
 	if b.scratch, err = newScratch(o.TempDir); err != nil {
 		return nil, err
 	}
-	job := merge.Job{Dir: b.scratch.data(), Members: o.Members, PartitionSlots: coverage.PartitionSlots, Progress: o.Progress}
+	job := merge.Job{Dir: b.scratch.data(), Members: o.Members, Replay: o.Replay, Progress: o.Progress}
 	if err = job.Run(ctx); err == nil {
-		err = b.start(coverage.PartitionSlots)
+		err = b.start(cmp.Or(coverage.PartitionSlots, o.Replay.PartitionSlots))
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("unpack the backup in %s (see --temp-dir): %w", b.scratch.dir, err), b.Close())

@@ -5,7 +5,8 @@
 // Invariants:
 //
 //   - The store has every version of the wanted slots that any member had, as a row or as a hint.
-//   - The order of the members does not change the data.
+//   - With a Replay, it also has the archived writes of that period, and each transaction is whole or absent.
+//   - The order of the members and records does not change the data.
 //   - No store is made if no owner of a wanted partition has a complete copy.
 //   - Only one member is open at a time, and only a few of its tables are on the disk.
 //

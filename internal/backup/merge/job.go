@@ -18,6 +18,7 @@ import (
 type Job struct {
 	Dir     string // empty or missing. After an error the caller deletes it
 	Members []Member
+	Replay  Replay // is merged after the members
 	// PartitionSlots is the size of a partition, if the backup has no ring.
 	PartitionSlots int
 	// Wants reports whether the store gets a partition; nil: it gets all.
@@ -30,7 +31,7 @@ type Job struct {
 	Prepare func(*engine.Store) error
 	// Finish may change the states that belong to the whole cluster. It is called after all members are merged.
 	Finish func(*engine.Store) error
-	// Progress is called with the bytes of all members, and an estimate of the part that is done.
+	// Progress is called with the bytes of all members and segments, and an estimate of the part that is done.
 	Progress func(done, all int64)
 }
 
@@ -40,12 +41,15 @@ func (j Job) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	j.PartitionSlots = cmp.Or(coverage.PartitionSlots, j.PartitionSlots, ring.DefaultSlotsPerPartition)
+	j.PartitionSlots = cmp.Or(coverage.PartitionSlots, j.Replay.PartitionSlots, j.PartitionSlots, ring.DefaultSlotsPerPartition)
 	m := &merger{Job: j, coverage: coverage, scratch: filepath.Join(j.Dir, engine.BackupsDir)}
 	a := engine.Adoption{Node: cmp.Or(j.Node, object.NodeID(rand.Uint64()|1)), Secret: j.Members[0].Manifest.Secret}
 	a.Change = func(*engine.Store) error { return nil }
 	for _, member := range j.Members {
 		a.Ceiling, m.all = max(a.Ceiling, member.Manifest.Ceiling), m.all+member.Manifest.Bytes()
+	}
+	for _, s := range j.Replay.Segments {
+		a.Ceiling, m.all = max(a.Ceiling, j.Replay.Period.To+1), m.all+s.Bytes
 	}
 	o := engine.Options{Secret: a.Secret, RowCacheBytes: -1, BlockCacheBytes: 64 << 20, MemTableBytes: 16 << 20, MaxOpenFiles: 256, DiskReserve: j.DiskReserve}
 	m.store, err = engine.Open(filepath.Join(m.scratch, "store"), o)
@@ -110,6 +114,9 @@ func (m *merger) mergeAll(ctx context.Context) error {
 		return errors.New("some keys were damaged on all their replicas in the backup. Use another backup")
 	case !m.states.informed:
 		return errors.New("no member of the backup had the cluster's users and settings. Use another backup")
+	}
+	if err := m.replay(ctx); err != nil {
+		return err
 	}
 	if m.Finish != nil {
 		if err := m.Finish(m.store); err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -21,6 +22,7 @@ const (
 // that a string row follows its key row.
 type writer struct {
 	host    host
+	secret  object.Secret
 	store   rows.Store
 	scratch rows.Scratch
 	page    page
@@ -37,7 +39,7 @@ type page struct {
 
 func newWriter(s *engine.Store, partitionSlots int) *writer {
 	_, _, secret := s.Identity()
-	w := &writer{host: host{Store: s, partitionSlots: partitionSlots, flushes: map[database]object.Stamp{}}}
+	w := &writer{secret: secret, host: host{Store: s, partitionSlots: partitionSlots, flushes: map[database]object.Stamp{}}}
 	w.store = rows.NewStore(&w.host, &rows.Options{
 		Secret: secret, PackBytes: packBytes, RankBlock: rows.DefaultRankBlock, MinGap: pageRows,
 		StringBytes: rows.DefaultStringBytes, MayDetach: func() bool { return w.detaches },
@@ -85,6 +87,22 @@ func (w *writer) add(key, row []byte) error {
 	return nil
 }
 
+// addSent merges a row as a replica gets it. Call flush after the last row of a write, and keep the rows unchanged until then.
+func (w *writer) addSent(row *wire.KeyedRow) error {
+	key := object.AppendRowKey(nil, w.secret, row.Slot, row.Ref, nil)
+	if len(row.Sub) == 0 || !bytes.Equal(key, w.page.key) {
+		if err := w.flush(); err != nil {
+			return err
+		}
+	}
+	if row.Database { // any write can pass on its partition's tombstone
+		w.host.slot = row.Slot - row.Slot%object.Slot(w.host.partitionSlots)
+		return w.host.raiseFlush(row.Ref.DB, row.Bytes)
+	}
+	w.host.slot, w.page.key = row.Slot, key
+	return rows.DecodeInto(&w.page.state, &row.Row)
+}
+
 func (p *page) addString(row []byte) error {
 	var stored object.KeyRow
 	if err := stored.DecodeRow(bytes.Clone(row)); err != nil {
@@ -122,13 +140,26 @@ func (w *writer) flush() error {
 	var stored [1]object.KeyState
 	err = w.store.Load(stored[:], &w.scratch, at.Slot, &reads)
 	if err == nil {
-		_, err = stored[0].Merge(&p.state)
+		err = w.put(w.store.Key(&stored[0], at.Slot, at.Ref), &stored[0])
 	}
 	if err != nil {
 		return fmt.Errorf("merge a key of slot %d: %w", at.Slot, err)
 	}
-	w.scratch.Out = w.store.Key(&stored[0], at.Slot, at.Ref).Put(rows.Write{Scratch: &w.scratch, Once: true}, w.scratch.Out[:0])
 	return w.host.apply()
+}
+
+// put merges the page into the loaded state of its key, and adds the changes to the batch.
+func (w *writer) put(key rows.Key, stored *object.KeyState) error {
+	filler, write := key.Filler(w.page.state.Fill), rows.Write{Scratch: &w.scratch, Once: true}
+	_, err := stored.Merge(&w.page.state)
+	switch {
+	case err != nil:
+	case filler != nil:
+		w.scratch.Out, err = filler.Put(write, w.scratch.Out[:0])
+	default:
+		w.scratch.Out = key.Put(write, w.scratch.Out[:0])
+	}
+	return err
 }
 
 // database is one database in the partition that begins at a slot.

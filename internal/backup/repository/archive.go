@@ -58,15 +58,20 @@ func (r *Repository) writeOnce(ctx context.Context, key string, b []byte) error 
 
 // Report returns the report of a node; nil if there is none.
 func (r *Repository) Report(ctx context.Context, ring string, node object.NodeID) (*archive.Report, error) {
-	text, err := r.read(ctx, reportKey(ring, node))
+	report, err := r.readReport(ctx, reportKey(ring, node))
 	if errors.Is(err, objectstore.ErrAbsent) {
 		return nil, nil
-	} else if err != nil {
+	}
+	return report, err
+}
+
+func (r *Repository) readReport(ctx context.Context, key string) (*archive.Report, error) {
+	report := archive.NewReport("", 0)
+	if err := r.readSealed(ctx, key, report); err != nil {
 		return nil, err
 	}
-	report := archive.NewReport("", 0)
-	if !unseal(text, report) || report.Ring != ring || report.Node != node {
-		return nil, &damageError{reportKey(ring, node), isDamaged}
+	if reportKey(report.Ring, report.Node) != key {
+		return nil, &damageError{key, isDamaged}
 	}
 	return report, nil
 }

@@ -153,14 +153,20 @@ func (r *Repository) Find(ctx context.Context, name string) (Backup, error) {
 	return s.Backup, nil
 }
 
+// matches reports whether a name for Find can mean the backup.
+func (b Backup) matches(name string) bool {
+	base, qualifier, _ := strings.Cut(name, "@")
+	return (base == Latest || base == b.Name) && (qualifier == "" || qualifier == b.ID || qualifier == b.Cluster)
+}
+
 // find returns the backup of a name. It returns an unfinished backup only if no finished backup has the name.
 func (r *Repository) find(all []*stored, name string) (*stored, error) {
-	base, qualifier, _ := strings.Cut(name, "@")
+	base, _, _ := strings.Cut(name, "@")
 	var finished []*stored
 	var unfinished *stored
 	for _, s := range all {
 		switch {
-		case base != Latest && base != s.Name, qualifier != "" && qualifier != s.ID && qualifier != s.Cluster:
+		case !s.matches(name):
 		case s.Finished:
 			finished = append(finished, s)
 		case base != Latest:

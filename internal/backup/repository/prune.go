@@ -32,7 +32,7 @@ type Pruned struct {
 // ErrBusy is what errors.Is finds if another prune is running.
 var ErrBusy = errors.New("another prune is running")
 
-// Prune deletes the backups that a policy selects, the unfinished backups that are not running, and the files that no other backup has.
+// Prune deletes the backups that a policy selects, the unfinished backups that are not running, and the files and segments that no other backup needs.
 func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
 	if p.DryRun {
 		plan, err := r.planPrune(ctx, p, time.Now())
@@ -132,6 +132,9 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 		} else if err != nil {
 			return plan, err
 		}
+	}
+	if err := r.addUnusedSegments(ctx, &plan, used, now); err != nil {
+		return plan, err
 	}
 	return plan, r.addUnused(ctx, &plan, used)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup"
+	"github.com/rondokv/rondo/internal/backup/archive"
 )
 
 // Backup is the record of a backup of a whole cluster.
@@ -31,9 +32,19 @@ type Backup struct {
 	// SortsAs replaces Began in the order of the backups, if an earlier backup has a later time. Begin sets it.
 	SortsAs time.Time `json:"sorts_as,omitzero"`
 
+	Checkpoint // of all members; zero until the backup is finished, and if a member has an older release
+
 	Finished bool   `json:"-"` // all of Members are in the repository
 	Running  bool   `json:"-"` // it is unfinished, and a member was at work a moment ago
 	Damage   string `json:"-"` // the damage that is known without reading the files; empty: none
+}
+
+// Checkpoint has the facts that a replay needs. They are not in the manifest, because release 0.6 refuses a manifest with unknown fields.
+type Checkpoint struct {
+	// Taken begins before the checkpoint, and includes its latest stamp.
+	Taken archive.Period `json:"taken,omitzero"`
+	// PartitionSlots is the size of a partition, which a node without a ring stores nowhere else.
+	PartitionSlots int `json:"partition_slots,omitempty"`
 }
 
 // Member is a node in a backup. Bytes and Sum are set once the backup is finished.
@@ -128,11 +139,25 @@ func unseal(text []byte, value any) bool {
 }
 
 func (r *Repository) writeRecord(ctx context.Context, b Backup, name string) error {
-	text, err := seal(b)
+	return r.writeSealed(ctx, b.key(name), b)
+}
+
+func (r *Repository) writeSealed(ctx context.Context, key string, value any) error {
+	text, err := seal(value)
 	if err != nil {
 		return err
 	}
-	return r.write(ctx, b.key(name), text)
+	return r.write(ctx, key, text)
+}
+
+// readSealed confirms damage by a second read.
+func (r *Repository) readSealed(ctx context.Context, key string, value any) error {
+	for range 2 {
+		if text, err := r.read(ctx, key); err != nil || unseal(text, value) {
+			return err
+		}
+	}
+	return &damageError{key, isDamaged}
 }
 
 // readRecord reads a record of the backup that has the name and id of at.

@@ -36,6 +36,7 @@ const (
 	finishedName = "finished.json"
 
 	runningSuffix  = ".running"
+	takenSuffix    = ".taken"
 	planSuffix     = ".plan"
 	manifestSuffix = ".json"
 )
@@ -127,7 +128,14 @@ func (r *Repository) prepare(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if len(all) > 0 {
+		reports, err := r.list(ctx, reportsDir)
+		if err != nil {
+			return err
+		}
+		if len(all) > 0 || slices.ContainsFunc(reports, func(e objectstore.Entry) bool { return goodReportKey.MatchString(e.Key) }) {
+			if version, _ := r.version(ctx); version == want { // another node has just made the repository
+				return nil
+			}
 			return fmt.Errorf("the repository %s has backups, but its %s was not found: try again. If the file was deleted, put it back with "+
 				"the text {\"version\":%d}, or version %d if the backups are encrypted", r.location, versionKey, plainVersion, encryptedVersion)
 		}
@@ -136,7 +144,7 @@ func (r *Repository) prepare(ctx context.Context) error {
 	case version == encryptedVersion:
 		return fmt.Errorf("the repository %s is encrypted: set backup.public-keys on all nodes", r.location)
 	default: // a node without the setting may have made the repository, for a backup that the other nodes refused
-		for _, dir := range []string{backupsDir, filesDir} {
+		for _, dir := range []string{backupsDir, filesDir, reportsDir, segmentsDir} {
 			entries, err := r.list(ctx, dir)
 			if err != nil {
 				return err

@@ -49,12 +49,16 @@ func get(ctx context.Context, s objectstore.Store, key string) (io.ReadCloser, e
 
 // readOnce does not retry after a failure.
 func readOnce(ctx context.Context, s objectstore.Store, key string) ([]byte, error) {
+	return readUpTo(ctx, s, key, maxRecordBytes)
+}
+
+func readUpTo(ctx context.Context, s objectstore.Store, key string, limit int64) ([]byte, error) {
 	body, err := get(ctx, s, key)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = body.Close() }() // it was only read
-	return io.ReadAll(io.LimitReader(body, maxRecordBytes))
+	return io.ReadAll(io.LimitReader(body, limit))
 }
 
 func (r *Repository) read(ctx context.Context, key string) (b []byte, err error) {

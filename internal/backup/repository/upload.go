@@ -82,6 +82,8 @@ type Upload struct {
 	// Progress gets the bytes of the member's files that are in the repository, and the part of them that this backup has uploaded.
 	// It must not block.
 	Progress func(stored, uploaded int64)
+	// Checkpoint is set while the local backup is taken. Without it, no archive continues the backup.
+	Checkpoint Checkpoint
 
 	repo     *Repository
 	node     object.NodeID
@@ -152,6 +154,11 @@ func (u *Upload) send(ctx context.Context, dir string, m *backup.Manifest, runni
 	plan := u.Backup.nodeKey(u.node, planSuffix)
 	if err := u.repo.write(ctx, plan, text); err != nil {
 		return err
+	}
+	if u.Checkpoint.Taken.To != 0 {
+		if err := u.repo.writeSealed(ctx, u.Backup.nodeKey(u.node, takenSuffix), u.Checkpoint); err != nil {
+			return err
+		}
 	}
 	// The second round notices what happened during the first, which may take hours: a prune that took the backup for dead, or a
 	// verify that found damage.
@@ -270,8 +277,26 @@ func (u *Upload) finish(ctx context.Context) (finished bool, err error) {
 	if len(rings) > 1 {
 		return false, errors.New("the ring changed while the members made their copies: make another backup")
 	}
-	err = u.repo.writeRecord(ctx, b, finishedName)
+	if b.Checkpoint, err = u.joinCheckpoints(ctx); err == nil {
+		err = u.repo.writeRecord(ctx, b, finishedName)
+	}
 	return err == nil, err
+}
+
+// joinCheckpoints returns Backup.Checkpoint. REQUIRES: all members have written their manifests.
+func (u *Upload) joinCheckpoints(ctx context.Context) (Checkpoint, error) {
+	all := u.Checkpoint
+	for _, member := range u.Backup.Members {
+		var c Checkpoint
+		key := u.Backup.nodeKey(member.Node, takenSuffix)
+		if err := u.repo.readSealed(ctx, key, &c); errors.Is(err, objectstore.ErrAbsent) {
+			return Checkpoint{}, nil
+		} else if err != nil {
+			return Checkpoint{}, err
+		}
+		all.Taken.From, all.Taken.To = min(all.Taken.From, c.Taken.From), max(all.Taken.To, c.Taken.To)
+	}
+	return all, nil
 }
 
 // files returns the sizes of all stored files, by name. A file that the listing omits is only uploaded again, or left to the next prune.

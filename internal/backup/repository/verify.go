@@ -69,11 +69,15 @@ func (r *Repository) Verify(ctx context.Context, name string, progress func(done
 			return nil, err
 		}
 	}
-	slices.SortFunc(v.Damages, func(a, b Damage) int { return cmp.Compare(a.Key, b.Key) })
 	for _, s := range chosen {
 		v.Backups = append(v.Backups, s.Backup)
 	}
-	return v, r.updateMarks(ctx, files)
+	segments, err := r.verifySegments(ctx, v, m)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(v.Damages, func(a, b Damage) int { return cmp.Compare(a.Key, b.Key) })
+	return v, r.updateMarks(ctx, append(files, segments...))
 }
 
 // uses returns the files of the chosen backups, and their damaged records and manifests. It needs no key of the other backups.

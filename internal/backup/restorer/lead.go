@@ -53,7 +53,7 @@ func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (admin
 var errChanging = errors.New("the ring is being changed: wait with rondo admin ring wait --healthy")
 
 func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p adminapi.RestoreStatus, err error) {
-	b, err := r.find(ctx, req.From, req.Name)
+	b, err := r.find(ctx, req)
 	if err != nil {
 		return p, err
 	}
@@ -82,17 +82,26 @@ func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p ad
 			return p, err
 		}
 	}
+	if b.point != nil {
+		o.Step, o.Point = stepReplay, b.point
+	}
 	var warnings []string
 	o.To.Site.Seats, warnings = assign(nodes, members)
 	p = r.askAll(o)
 	if err := failure(p); err != nil {
 		r.askAll(order{Step: stepCancel, ID: o.ID})
-		if o.Step == stepMerge {
+		switch o.Step {
+		case stepReplay:
+			err = fmt.Errorf("%w\nIf a node runs an older release, upgrade it: that release does not know --at", err)
+		case stepMerge:
 			err = fmt.Errorf("%w\nIf a node runs an older release, upgrade it: that release restores only onto as many nodes as the backup has", err)
 		}
 		return p, err
 	}
-	p.Name, p.Began, p.Absent, p.Reshaped = b.Name, b.Began, len(b.Missing), o.Step == stepMerge
+	p.Name, p.Began, p.Absent, p.Reshaped = b.Name, b.Began, len(b.Missing), o.Step != stepPrepare
+	if b.point != nil {
+		p.At = b.point.Time()
+	}
 	p.Warnings = append(warnings, b.coverage.Warnings...)
 	return p, nil
 }

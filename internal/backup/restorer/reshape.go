@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup/merge"
 	"github.com/rondokv/rondo/internal/backup/repository"
 )
@@ -21,19 +22,30 @@ import (
 // source is a backup in a repository.
 type source struct {
 	repository.Backup
+	repo     *repository.Repository
+	point    *repository.Point // nil: no time was asked for
 	members  []merge.Member
 	coverage merge.Coverage
 }
 
-func (r *Restorer) find(ctx context.Context, location, name string) (s source, err error) {
-	repo, err := repository.Open(ctx, location, r.o.Storage)
+func (r *Restorer) find(ctx context.Context, req adminapi.RestoreRequest) (s source, err error) {
+	s.repo, err = repository.Open(ctx, req.From, r.o.Storage)
+	switch {
+	case err != nil:
+	case req.At == nil:
+		s.Backup, err = s.repo.Find(ctx, req.Name)
+	default:
+		q := repository.Query{At: *req.At, Name: req.Name}
+		if !req.Rename {
+			q.Cluster = r.o.Name
+		}
+		s.point = new(repository.Point)
+		s.Backup, *s.point, err = s.repo.FindAt(ctx, q)
+	}
 	if err != nil {
 		return s, err
 	}
-	if s.Backup, err = repo.Find(ctx, name); err != nil {
-		return s, err
-	}
-	if s.members, err = merge.Remote(ctx, repo, s.Backup); err != nil {
+	if s.members, err = merge.Remote(ctx, s.repo, s.Backup); err != nil {
 		return s, err
 	}
 	s.coverage, err = merge.Survey(s.members)
@@ -50,7 +62,7 @@ func (s source) ring() *ring.Document {
 
 // fits reports whether the backup's own ring could serve on the running nodes, with one member on each.
 func (s source) fits(nodes int, founders []string) bool {
-	return nodes == len(s.members) && s.coverage.Majority && (s.coverage.Document != nil || len(founders) == 0)
+	return s.point == nil && nodes == len(s.members) && s.coverage.Majority && (s.coverage.Document != nil || len(founders) == 0)
 }
 
 // newShape returns the ring of the running nodes, with the partitions of the backup. running is nil for a node without a ring.
@@ -69,6 +81,8 @@ func (r *Restorer) newShape(s source, nodes []ring.Member, running *ring.Documen
 	f.Cluster = hex.EncodeToString(unused[:len(founding.ClusterID{})])
 	if was := s.coverage.Document; was != nil {
 		f.Cluster, f.Slots = was.Cluster, was.Slots // the tombstone of a flush belongs to a partition
+	} else if s.point != nil {
+		f.Slots = s.PartitionSlots
 	}
 	return f, nil
 }
@@ -93,21 +107,25 @@ func (r *Restorer) mergeShare(ctx context.Context, o order) (object.NodeID, erro
 		return 0, err
 	}
 	placed, ringErr := d.Ring()
-	s, err := r.find(ctx, o.Location, o.Backup)
+	s, err := r.find(ctx, adminapi.RestoreRequest{From: o.Location, Name: o.Backup})
+	var replay merge.Replay
+	if err == nil && o.Point != nil {
+		replay, err = merge.RemoteReplay(ctx, s.repo, s.Backup, *o.Point)
+	}
 	if err := cmp.Or(ringErr, err); err != nil {
 		return 0, err
 	}
 	self := ids[r.o.Self]
 	err = r.o.Standby.Build(func(dir string) error {
 		err := merge.Job{
-			Dir: dir, Members: s.members, PartitionSlots: d.Slots, Node: self, DiskReserve: r.o.DiskReserve, Progress: r.progress,
+			Dir: dir, Members: s.members, Replay: replay, PartitionSlots: d.Slots, Node: self, DiskReserve: r.o.DiskReserve, Progress: r.progress,
 			Wants: func(p ring.Partition) bool { return placed.Owns(p, ring.NodeID(self)) },
 			Prepare: func(store *engine.Store) error {
 				return errors.Join(r.o.Restoring.Check(store), member.Restore(store, d, self, false))
 			},
 			Finish: func(store *engine.Store) error {
 				warnings, err := r.o.Fit(store, s.ring(), d.Document)
-				r.warn(o, warnings)
+				r.warn(o, append(warnings, r.o.Restoring.Warn(store)...))
 				return err
 			},
 		}.Run(ctx)

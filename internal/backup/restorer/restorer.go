@@ -27,7 +27,7 @@ type Options struct {
 	Name    string // of the cluster
 	Standby backup.Standby
 	Storage repository.Options
-	// Restoring has the fields Forget, Check and CheckRing for every restore.
+	// Restoring has the fields Forget, Check, CheckRing and Warn for every restore.
 	Restoring backup.Restoring
 	// Fit adapts the settings in a merged store to the new ring, and returns warnings. was is nil for a backup without a ring.
 	Fit func(s *engine.Store, was, now *ring.Document) (warnings []string, err error)
@@ -56,7 +56,7 @@ type Restorer struct {
 	closed  bool
 
 	mu   sync.Mutex
-	last order // the last stepPrepare or stepMerge
+	last order // the last stepPrepare, stepMerge or stepReplay
 	line adminapi.NodeRestore
 }
 
@@ -83,6 +83,7 @@ const (
 	stepProbe   step = "probe"   // say whether a restore may begin
 	stepPrepare step = "prepare" // begin to download one member
 	stepMerge   step = "merge"   // begin to merge the node's share from all members; older releases refuse it
+	stepReplay  step = "replay"  // stepMerge with a Point, which older releases would ignore
 	stepPoll    step = "poll"
 	stepCheck   step = "check" // say whether the node may switch
 	stepSwitch  step = "switch"
@@ -99,9 +100,11 @@ type order struct {
 	Backup   string           `json:"backup,omitempty"` // as repository.Backup.Ref returns it
 	To       founding.Restore `json:"to,omitzero"`
 
-	// Only for stepMerge: the new ring, with the present ids of the nodes.
+	// Only for stepMerge and stepReplay: the new ring, with the present ids of the nodes.
 	Shape   *ring.Founding `json:"shape,omitempty"`
 	Nearest bool           `json:"nearest,omitempty"`
+
+	Point *repository.Point `json:"point,omitempty"` // only for stepReplay
 }
 
 // Answer answers ask.Restore.
@@ -159,7 +162,7 @@ func (r *Restorer) take(o order) error {
 		return errors.New("the node is stopping")
 	case o.Step == stepProbe:
 		return r.allows(o)
-	case o.Step == stepPrepare || o.Step == stepMerge:
+	case o.Step == stepPrepare || o.Step == stepMerge || o.Step == stepReplay:
 		return r.prepare(o)
 	case o.Step == stepCancel && (o.ID == "" || last.ID == "" || o.ID == last.ID):
 		r.stopWork()

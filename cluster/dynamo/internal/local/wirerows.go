@@ -176,7 +176,7 @@ func decodeStates(states []object.KeyState, refs []object.KeyRef, sent []wire.Ro
 		if k := &states[j]; len(r.Sub) > 0 && !object.IsPiece(r.Sub) && len(k.Elements) == cap(k.Elements) {
 			k.Elements = elementcache.Grow(k.Elements, rowsOfFirstKey(sent[i:]))
 		}
-		if err := DecodeInto(&states[j], r); err != nil {
+		if err := rows.DecodeInto(&states[j], r); err != nil {
 			return err
 		}
 	}
@@ -189,32 +189,6 @@ func rowsOfFirstKey(sent []wire.Row) (n int) {
 		n++
 	}
 	return n
-}
-
-// DecodeInto adds one row on the wire to the state of its key.
-func DecodeInto(k *object.KeyState, r *wire.Row) error {
-	if len(r.Sub) > 0 {
-		var e object.ElementRow
-		if err := e.DecodeRow(r.Bytes); err != nil {
-			return err
-		}
-		if object.IsPiece(r.Sub) {
-			return object.ReceivePiece(k, &e)
-		}
-		_, err := k.MergeElement(r.Sub, &e)
-		return err
-	}
-	hasElements := k.Row.HasElements // an element row came first
-	k.Row = object.KeyRow{}
-	if err := k.Row.DecodeRow(r.Bytes); err != nil {
-		return err
-	}
-	if k.Row.Value.Unloaded != 0 {
-		return fmt.Errorf("%w: a row without its detached string", object.ErrCorrupt)
-	}
-	k.Row.StripLocal()
-	k.Row.HasElements = hasElements
-	return nil
 }
 
 // The groups of bits in wire.ReadReply.Same. Each group has a bit for each key.

@@ -1,0 +1,3 @@
+// Package moment reads a time as people write it, and prints a time so that it can be read again.
+// It refuses a text that could mean two times.
+package moment

@@ -1,0 +1,248 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup/archive"
+	"github.com/rondokv/rondo/internal/backup/moment"
+	"github.com/rondokv/rondo/internal/objectstore"
+)
+
+// Point says which records take a backup to a later time. All nodes of a restore get the same Point.
+type Point struct {
+	Replayed archive.Period           `json:"replayed"`
+	Counts   map[object.NodeID]uint64 `json:"counts"` // see archive.Choose
+}
+
+// Time returns the time before which the point has all writes.
+func (p Point) Time() time.Time { return TimeOf(p.Replayed.To + 1) }
+
+// TimeOf returns the time of a reading.
+func TimeOf(h object.HLC) time.Time { return time.UnixMilli(h.UnixMilli()).UTC() }
+
+// Archive is the continuous backup of one cluster.
+type Archive struct {
+	Ring     string
+	Bases    []Base    // oldest first
+	Reported time.Time // when a node last wrote its report, by the storage's clock
+	// Growing reports that the cluster's next writes will continue a backup.
+	Growing bool
+
+	timeline *archive.Timeline
+}
+
+// Base is a backup that an archive continues.
+type Base struct {
+	Backup
+	Ranges []archive.Period // see archive.Timeline.Ranges
+	end    Point
+}
+
+// Ranges returns the ranges of all bases, joined.
+func (a *Archive) Ranges() (all []archive.Period) {
+	for _, b := range a.Bases {
+		all = append(all, b.Ranges...)
+	}
+	return archive.Join(all)
+}
+
+// Flushes returns the flushes that a restore within a range can undo.
+func (a *Archive) Flushes(p archive.Period) []archive.Flush {
+	return slices.DeleteFunc(slices.Clone(a.timeline.Flushes), func(f archive.Flush) bool { return !p.Has(f.From.Add(0)) })
+}
+
+func (a *Archive) ends() (points []Point) {
+	for _, b := range a.Bases {
+		points = append(points, b.end)
+	}
+	return points
+}
+
+var goodReportKey = regexp.MustCompile(`^` + reportsDir + `/[0-9a-f]{16}/[0-9a-f]{16}\.json$`)
+
+// archives reads all reports, and finds the bases among some backups. A node with a damaged report counts as silent.
+func (r *Repository) archives(ctx context.Context, backups []Backup) (all []*Archive, damages []Damage, _ error) {
+	entries, err := r.list(ctx, reportsDir)
+	if err != nil {
+		return nil, nil, err
+	}
+	var mu sync.Mutex
+	reports, reported := map[string][]*archive.Report{}, map[string]time.Time{}
+	entries = slices.DeleteFunc(entries, func(e objectstore.Entry) bool { return !goodReportKey.MatchString(e.Key) })
+	err = each(ctx, entries, func(ctx context.Context, e objectstore.Entry) error {
+		report, err := r.readReport(ctx, e.Key)
+		mu.Lock()
+		defer mu.Unlock()
+		if errors.Is(err, ErrDamaged) {
+			ofOthers := func(b Backup) bool { return !strings.HasPrefix(e.Key, reportsDir+"/"+ringDir(b.Ring)) }
+			if affected := slices.DeleteFunc(slices.Clone(backups), ofOthers); len(affected) > 0 {
+				damages = append(damages, Damage{e.Key, isDamaged, affected})
+			}
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if reports[report.Ring] = append(reports[report.Ring], report); e.Modified.After(reported[report.Ring]) {
+			reported[report.Ring] = e.Modified
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, ring := range slices.Sorted(maps.Keys(reports)) {
+		a := &Archive{Ring: ring, Reported: reported[ring], timeline: archive.NewTimeline(reports[ring])}
+		for _, b := range backups {
+			a.add(b)
+		}
+		all = append(all, a)
+	}
+	slices.SortStableFunc(all, func(a, b *Archive) int { return a.Reported.Compare(b.Reported) })
+	return all, damages, nil
+}
+
+func (a *Archive) add(b Backup) {
+	if b.Ring != a.Ring || b.Taken.To == 0 || b.Damage != "" {
+		return
+	}
+	t := a.timeline
+	a.Growing = a.Growing || t.MayGrow(b.Taken)
+	if p, ok := t.Extends(b.Taken); ok {
+		a.Bases = append(a.Bases, Base{b, t.Ranges(b.Taken, p.To), Point{p, t.Counts(p.From)}})
+	}
+}
+
+// Archives returns the archives that continue the result of List. A range ends before a segment that is missing, or marked as damaged.
+func (r *Repository) Archives(ctx context.Context, backups []Backup) ([]*Archive, error) {
+	marked, err := r.marks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all, _, err := r.archives(ctx, backups)
+	for _, a := range all {
+		listed, err := r.segmentsFor(ctx, a.Ring, a.ends()...)
+		if err != nil {
+			return nil, err
+		}
+		damaged := map[segmentNumber]error{}
+		for _, s := range listed {
+			if marked[s.Sum] {
+				damaged[segmentNumber{s.Node, s.Number}] = ErrDamaged
+			}
+		}
+		listed = withoutDamaged(listed, damaged)
+		for i, b := range a.Bases {
+			end := b.end.Replayed.To
+			for _, gap := range archive.Gaps(listed, b.end.Counts, b.end.Replayed) {
+				end = min(end, gap.Until)
+			}
+			a.Bases[i].Ranges = a.timeline.Ranges(b.Taken, end)
+			a.Growing = a.Growing && (end == b.end.Replayed.To || i+1 < len(a.Bases))
+		}
+	}
+	return all, err
+}
+
+// Query asks for a time to restore.
+type Query struct {
+	At      time.Time // zero: the latest restorable time
+	Name    string    // of the base, as for Find. With Latest or no name, the base is the newest backup before the time
+	Cluster string    // without a Name, other clusters count only if no backup has this cluster.name
+}
+
+// FindAt returns the base and the point of a restore. It lists no segments, which can take minutes: Segments finds a gap.
+func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error) {
+	backups, err := r.List(ctx)
+	if err != nil {
+		return Backup{}, Point{}, err
+	}
+	if q.Name == "" && slices.ContainsFunc(backups, func(b Backup) bool { return b.Cluster == q.Cluster }) {
+		q.Name = Latest + "@" + q.Cluster
+	}
+	backups = slices.DeleteFunc(backups, func(b Backup) bool { return !b.matches(cmp.Or(q.Name, Latest)) })
+	if len(backups) == 0 && q.Name != "" {
+		return Backup{}, Point{}, fmt.Errorf("%s has no backup named %q: see rondo backup list", r.location, q.Name)
+	}
+	archives, damages, err := r.archives(ctx, backups)
+	if err != nil {
+		return Backup{}, Point{}, err
+	}
+	var found []Base
+	for _, a := range archives {
+		if b, ok := a.baseFor(q.At); ok {
+			found = append(found, b)
+		}
+	}
+	if len(found) == 0 {
+		return Backup{}, Point{}, r.outsideError(q.At, archives, damages)
+	}
+	b := slices.MaxFunc(found, func(a, b Base) int { return a.end.Time().Compare(b.end.Time()) })
+	for _, other := range found {
+		succeeded := other.Cluster == b.Cluster && other.end.Time().Before(TimeOf(b.Taken.To)) // as after a restore
+		if other.Ring != b.Ring && (!succeeded || !q.At.IsZero()) {
+			return Backup{}, Point{}, fmt.Errorf("%s has that time of several clusters: also name a backup, such as %s of the cluster %s, or %s of the cluster %s",
+				r.location, other.Ref(), other.Cluster, b.Ref(), b.Cluster)
+		}
+	}
+	return b.Backup, b.end, nil
+}
+
+// baseFor returns the newest base that reaches a time, with that time as its end. Of two eras with that time, the later era counts.
+func (a *Archive) baseFor(at time.Time) (best Base, found bool) {
+	for _, b := range a.Bases {
+		for _, p := range b.Ranges {
+			before := p.To
+			if !at.IsZero() {
+				before = p.To.EraID().At(at.UnixMilli())
+			}
+			if p.Has(before) && before > best.end.Replayed.To {
+				best, found = b, true
+				best.end.Replayed.To = before - 1
+			}
+		}
+	}
+	return best, found
+}
+
+// outsideError explains why no archive has a time.
+func (r *Repository) outsideError(at time.Time, archives []*Archive, damages []Damage) error {
+	lines, pending := "", false
+	for _, a := range archives {
+		var end time.Time
+		for _, p := range a.Ranges() {
+			lines, end = lines+"\n"+RangeLine(p), TimeOf(p.To)
+		}
+		pending = pending || a.Growing && !at.Before(end)
+	}
+	why := "it is outside the restorable ranges"
+	switch {
+	case len(damages) > 0:
+		why += ", and " + damages[0].Key + " " + isDamaged
+	case time.Until(at) > time.Second && lines != "":
+		why += ", and in the future"
+	case pending:
+		why = "it is not uploaded yet. If the cluster still runs with backup.continuous, try again in a few seconds. Otherwise use --at latest"
+	case lines == "":
+		why = "there is no restorable range. A range begins at a backup that is made while backup.continuous is on"
+	}
+	asked := "the latest time"
+	if !at.IsZero() {
+		asked = moment.Format(at)
+	}
+	return fmt.Errorf("%s cannot be restored from %s: %s%s", asked, r.location, why, lines)
+}
+
+// RangeLine describes a range.
+func RangeLine(p archive.Period) string {
+	return "restorable  " + moment.Format(TimeOf(p.From)) + " to " + moment.Format(TimeOf(p.To))
+}
