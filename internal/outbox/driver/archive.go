@@ -3,9 +3,12 @@ package driver
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +34,8 @@ const (
 	archiveState = "archive"
 	// uploadPause is the time between two segments that are not full, and between two reports.
 	uploadPause = 5 * time.Second
+	// settleMillis is the least age of a vouched time. The rows of a transaction may still be on their way to a replica that has not voted.
+	settleMillis = 1000
 )
 
 // savedReport is a report, and the repository that it describes.
@@ -63,7 +68,7 @@ type Archive struct {
 	runner
 	options ArchiveOptions
 	box     *outbox.Outbox
-	ceiling object.HLC    // above the stamps of earlier lives
+	resumed bool          // an earlier life has used this repository
 	wake    chan struct{} // the setting has changed
 
 	uploading sync.Mutex             // gives the segments their order, and guards repo
@@ -72,30 +77,33 @@ type Archive struct {
 	uploaded  atomic.Int64
 	published atomic.Pointer[archive.Report] // nil until the repository has a report of this life
 
-	mu     sync.Mutex
-	wanted bool // the setting
-	report *archive.Report
+	mu       sync.Mutex
+	wanted   bool       // the setting
+	dropping bool       // no period begins until the outbox is empty
+	ceiling  object.HLC // above the stamps of earlier lives; archive.Forever once records were discarded
+	report   *archive.Report
+	position uint64 // see setPosition
 }
 
 // NewArchive resumes the records of a starting node. REQUIRES: the node stores no write yet.
 func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Archive, error) {
 	report, err := loadReport(store, o.Location)
-	if id, _, _ := store.Identity(); report == nil {
-		report = archive.NewReport("", id)
-	}
-	box.SetArchives(report.Open)
-	return &Archive{options: o, box: box, ceiling: store.Ceiling(), wake: make(chan struct{}, 1), report: report}, err
+	id, _, _ := store.Identity()
+	a := &Archive{options: o, box: box, resumed: report != nil, ceiling: store.Ceiling(), wake: make(chan struct{}, 1), report: archive.NewReport("", id)}
+	a.setPosition(nil) // without the saved segments, which may be those of an earlier cluster
+	a.report = cmp.Or(report, a.report)
+	box.SetArchives(a.report.Open || a.ceiling == 0 && o.Location != "") // a new member gets writes before it has the cluster's settings
+	return a, err
 }
 
 // Want applies the setting, and does not wait. A backup that begins after Want(true) is in the archived period.
 func (a *Archive) Want(on bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.wanted = on; on {
-		a.box.SetArchives(true)
-	}
-	if a.Core != nil {
+	if a.wanted = on; a.Core != nil {
 		a.observeLocked()
+	} else if on {
+		a.box.SetArchives(true)
 	}
 	select {
 	case a.wake <- struct{}{}:
@@ -109,25 +117,26 @@ func (a *Archive) Attach(n Node) {
 	defer a.mu.Unlock()
 	a.Node, a.reader, a.ownPause, a.sparePause = n, "archive", uploadPause, 2*time.Second
 	a.relay = outbox.Relay{
-		Section: &a.box.Archive, Host: n,
+		Section: &a.box.Archive, Host: archiveHost{n, a},
 		Limits: outbox.Limits{PageRecords: 32_000, PageBytes: 8 << 20, PatienceMillis: patience.Milliseconds()},
 	}
 	a.observeLocked()
+	a.stopRecordsLocked()
 }
 
 // observeLocked opens a period if the setting wants one, and notes the ring.
 func (a *Archive) observeLocked() {
 	ring, _ := a.options.Cluster()
-	now := a.Now()
 	if a.report.Ring != ring { // the first period, or the survivors of a cluster have founded a new cluster
 		a.report = archive.NewReport(ring, a.report.Node)
 	}
-	if a.wanted && !a.report.Open {
-		since := now
-		if !a.box.Skipped() { // a new member vouches for the time before its start
-			since = min(a.ceiling, now)
-		}
+	if a.wanted && !a.report.Open && !a.dropping {
 		a.box.Archive.Discard(0, 0)
+		a.box.SetArchives(true)
+		since := a.Now()
+		if !a.box.Skipped() { // a new member vouches for the time before its start
+			since = min(a.ceiling, since)
+		}
 		a.report.Begin(since)
 		a.ceiling = archive.Forever
 	}
@@ -137,7 +146,7 @@ func (a *Archive) observeLocked() {
 		members = append(members, object.NodeID(m.ID))
 	}
 	if a.report.Open {
-		a.report.Observe(now, members, r.Replicas())
+		a.report.Observe(a.Now(), members, r.Replicas())
 	}
 }
 
@@ -148,20 +157,24 @@ func (a *Archive) Run(ctx context.Context) {
 	defer loops.Wait()
 	loops.Go(func() { a.run(ctx) })
 	for ctx.Err() == nil {
-		if a.current().Open {
-			a.runPeriod(ctx)
+		if a.isOn() {
+			a.runWhileOn(ctx)
 		}
-		if idle := ctx.Err() == nil && a.stopRecords(); idle {
-			select {
-			case <-a.wake:
-			case <-ctx.Done():
-			}
+		select {
+		case <-a.wake:
+		case <-ctx.Done():
 		}
 	}
 }
 
-// runPeriod keeps the report up to date, until the setting is off and the closed report is saved.
-func (a *Archive) runPeriod(ctx context.Context) {
+func (a *Archive) isOn() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.wanted || a.report.Open
+}
+
+// runWhileOn keeps the report up to date, until the setting is off and the closed report is saved.
+func (a *Archive) runWhileOn(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	var publisher sync.WaitGroup
 	defer publisher.Wait()
@@ -174,28 +187,26 @@ func (a *Archive) runPeriod(ctx context.Context) {
 		}
 	})
 	for sleep.For(ctx, retryPause) == nil {
-		closed, err := a.advance()
+		off, err := a.advance()
 		if err != nil {
 			a.fail(err)
-		} else if closed {
+		} else if off {
 			return
 		}
 	}
 }
 
-// stopRecords reports whether the report is closed. The outbox then makes and keeps no records.
-func (a *Archive) stopRecords() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// stopRecordsLocked lets the outbox make and keep no records, unless the report is open. REQUIRES: a closed report is saved.
+func (a *Archive) stopRecordsLocked() {
 	if !a.report.Open {
 		a.box.SetArchives(false)
 		a.box.Archive.Discard(0, archive.Forever)
+		a.ceiling = archive.Forever
 	}
-	return !a.report.Open
 }
 
-// advance extends the vouched period, or ends it.
-func (a *Archive) advance() (closed bool, err error) {
+// advance extends the vouched period, or ends it. A full outbox gets no more records, since a hanging upload holds up their deletion.
+func (a *Archive) advance() (off bool, err error) {
 	section := &a.box.Archive
 	_, leaving := a.options.Cluster()
 	applied := a.Core.AppliedBefore() // first, because an entry becomes a record
@@ -203,31 +214,38 @@ func (a *Archive) advance() (closed bool, err error) {
 	positions, lost := section.Positions(), section.TakeDamage() || a.box.Full(section)
 
 	a.mu.Lock()
+	a.dropping = a.dropping && stats.Oldest != 0
 	a.observeLocked()
 	r, oldest := a.report, cmp.Or(stats.Oldest, archive.Forever)
-	dropped := archive.Period{From: min(oldest, r.Until()+1), To: a.Now()}
-	if lost {
-		r.Drop(dropped)
-	} else if stats.Loaded && applied != 0 {
-		r.Advance(min(applied, oldest) - 1)
+	if lost = lost && r.Open; lost {
+		r.Drop(archive.Period{From: min(oldest, r.Until()+1), To: a.Now()})
+		a.dropping, r.Retired = true, false
+	} else if r.Open && stats.Loaded && applied != 0 {
+		r.Advance(min(applied.Add(-settleMillis), oldest-1))
 		r.Retired = leaving && stats.Oldest == 0
 	}
-	for node, position := range positions {
+	for node, p := range positions {
 		if node != r.Node {
-			r.Segments[node] = max(r.Segments[node], position)
+			r.Segments[node] = max(r.Segments[node], p&positionSegments)
 		}
 	}
-	r.Open, closed = a.wanted, !a.wanted
+	open, off := a.wanted && !a.dropping, !a.wanted
+	r.Open = open
 	a.mu.Unlock()
 
-	if lost || closed {
-		_, err = a.save()
-	}
-	if lost && err == nil {
-		section.Discard(dropped.From, dropped.To)
+	if lost {
 		a.Log.Error("the outbox is full or damaged, so the continuous backup loses writes: check the repository, and then run rondo admin backup")
 	}
-	return closed, err
+	if open {
+		return false, nil
+	}
+	if _, err := a.save(); err != nil {
+		return false, err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.stopRecordsLocked()
+	return off, nil
 }
 
 func (a *Archive) current() *archive.Report {
@@ -260,7 +278,7 @@ func (a *Archive) publish(ctx context.Context) error {
 	if err = cmp.Or(opening, err); err == nil {
 		err = a.repo.PutReport(ctx, report)
 	}
-	if err == nil {
+	if a.setPosition(err); err == nil {
 		a.published.Store(report)
 		a.box.SetRetired(report.Retired)
 	}
@@ -275,6 +293,11 @@ func (a *Archive) openLocked(ctx context.Context) error {
 	}
 	if a.options.Location == "" {
 		return errors.New("backup.to is not set on this node")
+	}
+	if a.resumed { // a new repository in an empty mount point would swallow segments
+		if _, err := repository.Open(ctx, a.options.Location, a.options.Storage); err != nil {
+			return err
+		}
 	}
 	repo, err := repository.Create(ctx, a.options.Location, a.options.Storage)
 	if err != nil {
@@ -294,6 +317,48 @@ func (a *Archive) openLocked(ctx context.Context) error {
 	return nil
 }
 
+// The bits of the position with which an owner ends its answers.
+const (
+	positionSegments uint64 = 1<<32 - 1                             // how many segments the owner has uploaded
+	positionFailing  uint64 = 1 << 32                               // its latest upload has failed
+	positionLocation        = ^(positionSegments | positionFailing) // a hash of its backup.to
+)
+
+// setPosition notes the result of an upload.
+func (a *Archive) setPosition(failure error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	sum := sha256.Sum256([]byte(path.Clean(a.options.Location)))
+	a.position = binary.BigEndian.Uint64(sum[:])&positionLocation | a.report.Segments[a.report.Node]
+	if failure != nil {
+		a.position |= positionFailing
+	}
+	a.box.Archive.SetPosition(a.report.Node, a.position)
+}
+
+// archiveHost is the outbox.Host of an Archive.
+type archiveHost struct {
+	outbox.Host
+	archive *Archive
+}
+
+var errNoUploader = errors.New("the owner does not upload to this repository")
+
+// Ask treats an owner as silent if it uploads elsewhere, or fails while this node does not. So this node uploads the spare records.
+func (h archiveHost) Ask(owner object.NodeID, question []byte) ([]byte, error) {
+	answer, err := h.Host.Ask(owner, question)
+	if err != nil || len(answer) < 8 {
+		return nil, err
+	}
+	h.archive.mu.Lock()
+	defer h.archive.mu.Unlock()
+	own, theirs := h.archive.position, binary.BigEndian.Uint64(answer[len(answer)-8:])
+	if theirs&positionLocation != own&positionLocation || theirs&positionFailing > own&positionFailing {
+		return nil, errNoUploader
+	}
+	return answer, nil
+}
+
 // archiveSink implements outbox.Sink.
 type archiveSink struct {
 	*Archive
@@ -303,10 +368,11 @@ type archiveSink struct {
 // Confirm lets all records pass: a restore may have a write that was not acknowledged.
 func (archiveSink) Confirm([]outbox.Record) []bool { return nil }
 
-func (s archiveSink) Deliver(records []outbox.Record) error {
+func (s archiveSink) Deliver(records []outbox.Record) (err error) {
 	content, summary, err := archive.Encode(records)
 	s.uploading.Lock()
 	defer s.uploading.Unlock()
+	defer func() { s.setPosition(err) }()
 	if err = cmp.Or(err, s.openLocked(s.ctx)); err != nil {
 		return err
 	}
@@ -321,7 +387,6 @@ func (s archiveSink) Deliver(records []outbox.Record) error {
 	s.mu.Lock()
 	report.Uploaded(summary)
 	s.mu.Unlock()
-	s.box.Archive.SetPosition(segment.Node, segment.Number)
 	_, err = s.save()
 	return err
 }
