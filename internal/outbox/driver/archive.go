@@ -387,7 +387,10 @@ func (s archiveSink) Deliver(records []outbox.Record) (err error) {
 	s.mu.Lock()
 	report.Uploaded(summary)
 	s.mu.Unlock()
-	_, err = s.save()
+	saved, err := s.save()
+	if err == nil && len(summary.Flushes) > 0 { // or the peers could extend the range, and list only their later stamps of the flush
+		err = s.repo.PutReport(s.ctx, saved)
+	}
 	return err
 }
 

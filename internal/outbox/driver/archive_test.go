@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup/archive"
@@ -117,6 +118,16 @@ func TestFailedSegmentIsUploadedAgain(t *testing.T) {
 	mount()
 	u.work()
 	u.vouches(at, true)
+}
+
+func TestFlushIsReportedWithItsSegment(t *testing.T) {
+	u := newUploader(t, t.TempDir())
+	flush := object.DatabaseRow{Tombstone: object.Stamp{HLC: u.node.Now(), Node: u.id, Inc: 1}}
+	payload := wire.AppendSlotRows(outbox.BeginRows(flush.Tombstone.HLC, 0), 0, []wire.Row{{Database: true, Bytes: flush.AppendRow(nil)}})
+	u.must(u.relay.Sink.Deliver([]outbox.Record{{Payload: payload}}))
+	if report, err := u.repo.Report(t.Context(), "ring", u.id); err != nil || len(report.Flushes) != 1 {
+		t.Errorf("the repository has %+v: %v", report, err)
+	}
 }
 
 func TestDiscardedRecordsAreNotVouchedFor(t *testing.T) {
