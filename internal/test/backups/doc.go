@@ -3,6 +3,9 @@
 //
 // The short form uses a directory only. make backups also uses SeaweedFS, which the variable WEED or PATH names.
 //
+// The tests named TestArchive restore the continuous backup to chosen times. SEED sets their random choices. ARCHIVE_WRITES, ARCHIVE_TIMES,
+// ARCHIVE_ELEMENTS and ARCHIVE_ROUNDS set their sizes.
+//
 // RESTORE_KEYS is the number of keys in TestRestoreOntoOtherSizes.
 // TestRestoreOfOldRelease builds the last release from the git history, unless UPGRADE_FROM names a binary.
 package backups
