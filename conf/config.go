@@ -346,6 +346,9 @@ func (c Config) Validate() error {
 	if _, err := c.addresses(); err != nil {
 		errs = append(errs, err)
 	}
+	if c.BackupContinuous && c.BackupTo == "" {
+		errs = append(errs, &Error{Setting: "backup.continuous", Value: "yes", Expected: "no, unless backup.to names a repository"})
+	}
 	errs = append(errs, c.checkTLS()...)
 	errs = append(errs, c.backupS3().check()...)
 	errs = append(errs, c.tierS3().check()...)

@@ -61,7 +61,7 @@ func feedSettings() []Setting {
 			codec: integer(1, 256, func(c *Config) *int { return &c.FeedStreams }),
 		}, {
 			Name: "outbox.max-bytes", Group: groupFeed, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Size limit of the events on a node that have not reached the feed. Above it, the node refuses the writes that the feed covers.",
+			Doc:   "Size limit of the undelivered records on a node, for the feed and for the continuous backup each. At the limit, the node refuses the writes that the feed covers, or the [restorable range](backup.md#restore-to-any-second) ends.",
 			codec: size(64*kb, 64*tb, func(c *Config) *int64 { return &c.OutboxMaxBytes }),
 		},
 	}

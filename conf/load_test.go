@@ -131,6 +131,9 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		if strings.HasPrefix(s.Name, "cluster.replica-") {
 			continue // the same: TestClusterReplicaAddress
 		}
+		if s.Name == "backup.continuous" {
+			continue // the same: TestContinuousBackupIsChecked in internal/node
+		}
 		if s.Group == groupTier {
 			continue // the same: TestTierSettingsGoTogether
 		}

@@ -221,12 +221,20 @@ groups:
 
   # The maximum also catches an outbox that hovers at its limit.
   - alert: RondoOutboxFull
-    expr: count by (job, reader) (max_over_time(rondo_outbox_full[2m]) == 1)
+    expr: count by (job, reader) (max_over_time(rondo_outbox_full{reader="feed"}[2m]) == 1)
     for: 1m
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.job }}: {{ $value }} of the nodes refuse writes, because the outbox of the {{ $labels.reader }} is full."
       manual: docs/feed.md#operation
+
+  - alert: RondoRestorableRangeEnded
+    expr: max by (job) (rondo_outbox_range_ended) == 1
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: the restorable range has ended, so new writes cannot be restored until the next backup."
+      manual: docs/backup.md#restore-to-any-second
 
   # Replication
 

@@ -160,6 +160,12 @@ func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	if db, err := strconv.ParseUint(value, 10, 8); row.Name == "feed.db" && err == nil && int(db) != now.FeedDB {
 		return s.ring.checkFeed(uint8(db))
 	}
+	switch on := row.Name == "backup.continuous" && value == "yes" && !now.BackupContinuous; {
+	case on && now.BackupTo == "":
+		return errors.New("the continuous backup needs a repository: start all nodes with backup.to first")
+	case on && !s.ring.upgraded():
+		return errors.New("the continuous backup needs a release after 0.6 on all nodes: finish the upgrade first")
+	}
 	if row.Name != "keyspaces" || value == now.Keyspaces {
 		return nil
 	}

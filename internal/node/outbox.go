@@ -123,12 +123,28 @@ func (n *Node) checkFeed(db uint8) error {
 	return nil
 }
 
+// upgraded implements ringView.
+func (n *Node) upgraded() bool { return n.core.AllHave(wire.FeatureLevel7) }
+
 // outboxes samples the section of each reader; nil while the node is starting.
 func (n *Node) outboxes() []adminapi.Outbox {
 	if n.serving.Load() == nil {
 		return nil
 	}
-	return []adminapi.Outbox{n.sampleOutbox("feed", n.settings.current().FeedDB != 0, &n.core.Outbox().Feed, n.outbox.feed.Failure())}
+	return []adminapi.Outbox{n.sampleOutbox("feed", n.settings.current().FeedDB != 0, &n.core.Outbox().Feed, n.outbox.feed.Failure()), n.sampleArchive()}
+}
+
+// sampleArchive takes the lag from the uploaded report, because the range stalls without it even if there are no writes.
+func (n *Node) sampleArchive() adminapi.Outbox {
+	o := n.sampleOutbox(adminapi.ArchiveReader, n.settings.current().BackupContinuous, &n.core.Outbox().Archive, nil)
+	if s := n.outbox.archive.Status(); o.State != adminapi.ReaderOff {
+		o.LagMs = max(o.LagMs, n.core.Present().UnixMilli()-s.Until.UnixMilli())
+		o.RangeMissing, o.RangeEnded = s.Baseless, s.Ended
+	}
+	if o.Lags() && n.outbox.archive.Failure() != nil { // its text names the repository, and the status needs no password
+		o.Failure = "an upload has failed: see the node's log"
+	}
+	return o
 }
 
 func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, failure error) adminapi.Outbox {
@@ -155,7 +171,7 @@ func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, fai
 }
 
 func outboxFigures(o adminapi.Outbox) []figure {
-	return []figure{
+	all := []figure{
 		figureOf("enabled", "1 while this node stores records for the reader.", b2i(o.State == adminapi.ReaderOn)),
 		figureOf("records", "Records of writes in the outbox, including copies for other nodes.", o.Records),
 		figureOf("bytes", "Size of the records in the outbox.", o.Bytes),
@@ -164,6 +180,12 @@ func outboxFigures(o adminapi.Outbox) []figure {
 		figureOf("lag_seconds", "Age of the oldest record that this node has yet to deliver.", float64(o.LagMs)/1000),
 		figureOf("delivered_records_total", "Records that this node has delivered.", o.Delivered),
 	}
+	if o.Reader != adminapi.ArchiveReader {
+		return all
+	}
+	return append(all,
+		figureOf("range_missing", "1 while the continuous backup lacks its first backup.", b2i(o.RangeMissing)),
+		figureOf("range_ended", "1 from the end of the restorable range until a backup has begun a new range.", b2i(o.RangeEnded)))
 }
 
 func (n *Node) outboxMetrics() (all []figure) {

@@ -17,9 +17,11 @@ import (
 )
 
 // members is a ringView.
-type members struct{ down bool }
+type members struct{ down, old bool }
 
 func (m *members) reachesAll() bool { return !m.down }
+
+func (m *members) upgraded() bool { return !m.old }
 
 func (*members) checkFeed(uint8) error { return nil }
 
@@ -102,7 +104,7 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if row.Name == "disk.reserve" {
 			continue // it belongs to the store; package test/fulldisk shows its effect
 		}
-		if strings.HasPrefix(row.Name, "feed.") || row.Name == "outbox.max-bytes" {
+		if strings.HasPrefix(row.Name, "feed.") || row.Name == "outbox.max-bytes" || row.Name == "backup.continuous" {
 			continue // package test/manual shows their effect
 		}
 		if row.Name == "import.mode" {
@@ -238,5 +240,26 @@ func TestRequirePassIsShownOnlyWhereItIsKnown(t *testing.T) {
 	}
 	if err := b.Unset([]string{"RequirePass"}); err != nil || item(t, a, "requirepass") != "" {
 		t.Errorf("after CONFIG UNSET: %v, %s", err, item(t, a, "requirepass"))
+	}
+}
+
+func TestContinuousBackupIsChecked(t *testing.T) {
+	for _, c := range []struct {
+		to      string
+		old     bool
+		refusal string
+	}{{"", false, "backup.to"}, {"/backups", true, "finish the upgrade"}, {"/backups", false, ""}} {
+		cfg := conf.Default()
+		cfg.BackupTo = c.to
+		s := standalone(cfg)
+		s.ring = &members{old: c.old}
+		err := s.Set([]server.ConfigItem{{Name: "backup.continuous", Value: "yes"}})
+		if s.current().BackupContinuous != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			t.Errorf("CONFIG SET with %+v: %v", c, err)
+		}
+		cfg.BackupContinuous = true
+		if err := cfg.Validate(); (err != nil) != (c.to == "") {
+			t.Errorf("a configuration with %+v: %v", c, err)
+		}
 	}
 }

@@ -47,6 +47,11 @@ func idle(stage string, left uint32, seconds ...int64) func(*Ring) {
 	}
 }
 
+func archiving(second Outbox) func(*Ring) {
+	second.Reader = ArchiveReader
+	return func(p *Ring) { p.Members[1].Outboxes = []Outbox{second} }
+}
+
 // feeding turns the feed on, and gives the second node an outbox.
 func feeding(second Outbox, leaving bool) func(*Ring) {
 	return func(p *Ring) {
@@ -87,6 +92,10 @@ func TestJudge(t *testing.T) {
 		"a full outbox":    {ringOf(3), feeding(Outbox{Full: true}, false), Degraded, false, "n2 (h:2) has a full outbox", runWait},
 		"a partial feed":   {ringOf(3), feeding(Outbox{State: ReaderOff}, false), Degraded, false, "n2 (h:2) has the feed turned off", "all nodes."},
 		"an early feed":    {ringOf(3), feeding(Outbox{State: ReaderWaiting}, false), Healthy, true, "misses all writes", ""},
+		"a busy archive":   {ringOf(3), archiving(Outbox{LagMs: 20_000}), Healthy, true, "All 3", ""},
+		"a late archive":   {ringOf(3), archiving(Outbox{LagMs: 61_000}), Healthy, true, "archive is 1m1s behind on n2", ""},
+		"an ended range":   {ringOf(3), archiving(Outbox{Full: true, RangeEnded: true}), Healthy, true, "range has ended", ""},
+		"no first backup":  {ringOf(3), archiving(Outbox{RangeMissing: true}), Healthy, true, "first backup", ""},
 		"a late leave":     {ringOf(3), feeding(Outbox{Records: 1}, true), Healthy, false, "n2 (h:2) leaves once its outbox is empty", runWatch},
 		"just killed":      {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},
 		"still starting":   {ringOf(3), func(p *Ring) { p.Members[1].Starting = true }, Degraded, false, "n2 (h:2) is still starting", runWait},

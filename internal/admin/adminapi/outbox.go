@@ -19,9 +19,12 @@ const (
 	ReaderWaiting ReaderState = "waiting" // it is turned on, but a member may run an older release
 )
 
+// ArchiveReader is the reader of the continuous backup.
+const ArchiveReader = "archive"
+
 // Outbox is a sample of the records that a node holds for one reader.
 type Outbox struct {
-	Reader    string      `json:"reader"` // such as feed
+	Reader    string      `json:"reader"` // feed or archive
 	State     ReaderState `json:"state"`
 	Records   int64       `json:"records"` // including copies for other nodes
 	Bytes     int64       `json:"bytes"`
@@ -30,13 +33,22 @@ type Outbox struct {
 	LagMs     int64       `json:"lag_ms"`            // the age of the oldest record that this node has yet to deliver
 	Delivered int64       `json:"delivered"`         // records since the node's start
 	Failure   string      `json:"failure,omitempty"` // the latest error of a delivery, while the outbox lags or is full
+
+	// Of the archive: new writes cannot be restored until the next backup.
+	RangeMissing bool `json:"range_missing,omitempty"`
+	RangeEnded   bool `json:"range_ended,omitempty"`
 }
 
 // Lag returns LagMs as a duration.
 func (o Outbox) Lag() time.Duration { return time.Duration(o.LagMs) * time.Millisecond }
 
 // Lags reports whether the lag is longer than a failover explains.
-func (o Outbox) Lags() bool { return o.Lag() >= 15*time.Second }
+func (o Outbox) Lags() bool {
+	if o.Reader == ArchiveReader { // it uploads only every few seconds
+		return o.Lag() >= 45*time.Second
+	}
+	return o.Lag() >= 15*time.Second
+}
 
 // Outbox returns the member's sample for a reader; zero if it has sent none.
 func (m *Member) Outbox(reader string) Outbox {
@@ -69,6 +81,10 @@ func (j *judgement) outboxes(live []Member, reader string) {
 	} else if off := in(ReaderOff); len(off) > 0 && len(in(ReaderOn)) > 0 {
 		j.find(Degraded, j.subject(off, "has", "have")+" the "+reader+" turned off, so it misses writes.", "Turn the "+reader+" on with CONFIG SET, which reaches all nodes.")
 	}
+	if reader == ArchiveReader {
+		j.archive(having)
+		return
+	}
 	behind := func(some []Member, text, relief string) {
 		next := "Write less, or add nodes."
 		if i := slices.IndexFunc(some, func(m Member) bool { return m.Outbox(reader).Failure != "" }); i >= 0 {
@@ -80,11 +96,27 @@ func (j *judgement) outboxes(live []Member, reader string) {
 	if some := having(func(o Outbox) bool { return o.Full }); len(some) > 0 {
 		behind(some, j.subject(some, "has", "have")+" a full outbox, so writes that the "+reader+" covers are refused.", " To accept writes meanwhile, raise outbox.max-bytes.")
 	} else if some := having(Outbox.Lags); len(some) > 0 {
-		var lag time.Duration
-		for i := range some {
-			lag = max(lag, some[i].Outbox(reader).Lag())
-		}
-		behind(some, fmt.Sprintf("The %s is %v behind on %s.", reader, lag.Round(time.Second), j.names(some)), "")
+		behind(some, j.lagText(some, reader), "")
+	}
+}
+
+func (j *judgement) lagText(some []Member, reader string) string {
+	var lag time.Duration
+	for i := range some {
+		lag = max(lag, some[i].Outbox(reader).Lag())
+	}
+	return fmt.Sprintf("The %s is %v behind on %s.", reader, lag.Round(time.Second), j.names(some))
+}
+
+// archive describes the continuous backup. It changes no verdict: clients are served, and the remedy may be a rolling restart.
+func (j *judgement) archive(having func(func(Outbox) bool) []Member) {
+	if len(having(func(o Outbox) bool { return o.RangeEnded })) > 0 {
+		j.find(Healthy, "The restorable range has ended, so new writes cannot be restored. Begin a new range with rondo admin backup.", "")
+	} else if len(having(func(o Outbox) bool { return o.RangeMissing })) > 0 {
+		j.find(Healthy, "The continuous backup lacks its first backup, so no time can be restored. Run rondo admin backup.", "")
+	}
+	if some := having(Outbox.Lags); len(some) > 0 {
+		j.find(Healthy, j.lagText(some, ArchiveReader)+" Check the repository of backup.to, and the nodes' logs.", "")
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"path"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/engine"
@@ -74,15 +73,15 @@ type Archive struct {
 	uploading sync.Mutex             // gives the segments their order, and guards repo
 	repo      *repository.Repository // nil until it was opened
 	saving    sync.Mutex             // keeps an older report from replacing a newer report in the store
-	uploaded  atomic.Int64
-	published atomic.Pointer[archive.Report] // nil until the repository has a report of this life
 
-	mu       sync.Mutex
-	wanted   bool       // the setting
-	dropping bool       // no period begins until the outbox is empty
-	ceiling  object.HLC // above the stamps of earlier lives; archive.Forever once records were discarded
-	report   *archive.Report
-	position uint64 // see setPosition
+	mu        sync.Mutex
+	wanted    bool       // the setting
+	dropping  bool       // no period begins until the outbox is empty
+	ceiling   object.HLC // above the stamps of earlier lives; archive.Forever once records were discarded
+	report    *archive.Report
+	position  uint64               // see setPosition
+	published object.HLC           // see ArchiveStatus.Until
+	coverage  *repository.Coverage // nil until it was read
 }
 
 // NewArchive resumes the records of a starting node. REQUIRES: the node stores no write yet.
@@ -100,6 +99,9 @@ func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Arc
 func (a *Archive) Want(on bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.Core != nil && !a.wanted {
+		a.published = a.Now()
+	}
 	if a.wanted = on; a.Core != nil {
 		a.observeLocked()
 	} else if on {
@@ -120,6 +122,7 @@ func (a *Archive) Attach(n Node) {
 		Section: &a.box.Archive, Host: archiveHost{n, a},
 		Limits: outbox.Limits{PageRecords: 32_000, PageBytes: 8 << 20, PatienceMillis: patience.Milliseconds()},
 	}
+	a.published = a.Now()
 	a.observeLocked()
 	a.stopRecordsLocked()
 }
@@ -176,10 +179,11 @@ func (a *Archive) isOn() bool {
 // runWhileOn keeps the report up to date, until the setting is off and the closed report is saved.
 func (a *Archive) runWhileOn(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
-	var publisher sync.WaitGroup
-	defer publisher.Wait()
+	var loops sync.WaitGroup
+	defer loops.Wait()
 	defer cancel()
-	publisher.Go(func() { // apart, since the outbox must not fill the disk while the repository hangs
+	loops.Go(func() { a.watchCoverage(ctx) })
+	loops.Go(func() { // apart, since the outbox must not fill the disk while the repository hangs
 		for ; ctx.Err() == nil; _ = sleep.For(ctx, uploadPause) {
 			if err := a.publish(ctx); err != nil && ctx.Err() == nil {
 				a.fail(err)
@@ -220,6 +224,7 @@ func (a *Archive) advance() (off bool, err error) {
 	if lost = lost && r.Open; lost {
 		r.Drop(archive.Period{From: min(oldest, r.Until()+1), To: a.Now()})
 		a.dropping, r.Retired = true, false
+		a.coverage = cmp.Or(a.coverage, new(repository.Coverage))
 	} else if r.Open && stats.Loaded && applied != 0 {
 		r.Advance(min(applied.Add(-settleMillis), oldest-1))
 		r.Retired = leaving && stats.Oldest == 0
@@ -279,7 +284,9 @@ func (a *Archive) publish(ctx context.Context) error {
 		err = a.repo.PutReport(ctx, report)
 	}
 	if a.setPosition(err); err == nil {
-		a.published.Store(report)
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.published = max(a.published, report.Until())
 		a.box.SetRetired(report.Retired)
 	}
 	return err
@@ -379,11 +386,10 @@ func (s archiveSink) Deliver(records []outbox.Record) (err error) {
 	s.mu.Lock()
 	report, segment := s.report, s.report.Next()
 	s.mu.Unlock()
-	size, err := s.repo.PutSegment(s.ctx, report.Ring, segment, content)
+	_, err = s.repo.PutSegment(s.ctx, report.Ring, segment, content)
 	if err != nil {
 		return err
 	}
-	s.uploaded.Add(int64(size))
 	s.mu.Lock()
 	report.Uploaded(summary)
 	s.mu.Unlock()
@@ -392,26 +398,4 @@ func (s archiveSink) Deliver(records []outbox.Record) (err error) {
 		err = s.repo.PutReport(s.ctx, saved)
 	}
 	return err
-}
-
-// ArchiveStatus describes a node's part in the continuous backup.
-type ArchiveStatus struct {
-	On bool
-	// Since is the start of the node's present period. Until is how far the repository knows it to be archived, as of this life.
-	Since, Until object.HLC
-	Dropped      object.HLC // see archive.Report
-	Uploaded     int64      // bytes since the start
-}
-
-// Status returns the present figures.
-func (a *Archive) Status() ArchiveStatus {
-	r := a.current()
-	s := ArchiveStatus{On: r.Open, Dropped: r.Dropped, Uploaded: a.uploaded.Load()}
-	if r.Open {
-		s.Since = r.Vouched[len(r.Vouched)-1].From
-	}
-	if published := a.published.Load(); published != nil {
-		s.Until = published.Until()
-	}
-	return s
 }

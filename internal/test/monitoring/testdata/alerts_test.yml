@@ -254,6 +254,18 @@ tests:
     - {value: 1, labels: '{alertname="RondoOutboxNearlyFull", job="b", reader="feed"}'}
     - {value: 1, labels: '{alertname="RondoOutboxFull", job="b", reader="feed"}'}
 
+- name: the archives have overflowed, and only cluster b has made a new backup
+  interval: 1m
+  input_series:
+  - {series: 'rondo_outbox_range_ended{job="a", instance="1", reader="archive"}', values: 0 1x5}
+  - {series: 'rondo_outbox_full{job="a", instance="1", reader="archive"}', values: 0 1x5}
+  - {series: 'rondo_outbox_range_ended{job="b", instance="2", reader="archive"}', values: 0 1 1 1 1 0 0}
+  promql_expr_test:
+  - eval_time: 6m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoRestorableRangeEnded", job="a"}'}
+
 - name: cluster a has a long outage, one node of cluster b still purges, and a standalone node needs no repair
   interval: 1m
   input_series:
