@@ -87,6 +87,22 @@ func TestArchiveAcrossRingChanges(t *testing.T) {
 	ts.check(target, to)
 }
 
+func TestArchiveOfStandaloneNodeThatGrows(t *testing.T) {
+	fullOnly(t)
+	t.Parallel()
+	a := newArchived(t)
+	a.ring = harness.StartRing(t, 1, harness.Options{Flags: []string{"--backup.to", a.location, "--partition.slots", "1024"}})
+	a.nodes = a.ring.Nodes
+	a.do("+OK", "CONFIG", "SET", "backup.continuous", "yes")
+	ts, from := a.startTellers(), a.beginRange("base")
+	a.ring.Grow("second")
+	a.ring.Grow("third")
+	to := ts.work(100)
+	a.nodes[0].Kill()
+	a.awaitRange(from, to)
+	ts.checkTimes(append(ts.randomTimes(6, timeRange{from, to}), to)...)
+}
+
 func TestArchiveAcrossCorrectedClock(t *testing.T) {
 	fullOnly(t)
 	t.Parallel()
