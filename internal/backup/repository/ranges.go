@@ -166,7 +166,7 @@ func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error)
 	if err != nil {
 		return Backup{}, Point{}, err
 	}
-	if q.Name == "" && slices.ContainsFunc(backups, func(b Backup) bool { return b.Cluster == q.Cluster }) {
+	if q.Name == "" && q.Cluster != "" && slices.ContainsFunc(backups, func(b Backup) bool { return b.Cluster == q.Cluster }) {
 		q.Name = Latest + "@" + q.Cluster
 	}
 	backups = slices.DeleteFunc(backups, func(b Backup) bool { return !b.matches(cmp.Or(q.Name, Latest)) })

@@ -145,7 +145,7 @@ func TestBadSegmentEndsTheRange(t *testing.T) {
 			a.backUp("tuesday")
 			a.write("f")
 			if d := must(r.Verify(ctx, "", nil)).Damages; len(d) != 1 || d[0].Problem != problem || names(d[0].Backups) != "monday" {
-				t.Errorf("verify finds %+v", d)
+				t.Fatalf("verify finds %+v", d)
 			}
 			must(r.Prune(ctx, Policy{}))
 			ranges := must(r.Archives(ctx, must(r.List(ctx))))[0].Ranges()
