@@ -50,6 +50,8 @@ func samples() []sample {
 		Stamp: sampleStamp(1), Last: sampleStamp(2).HLC, Slot: 5, Commit: Commit{Linear: true, Receipts: []Receipt{{Origin: Origin{Node: 7, Inc: 8, ID: 9}, Reply: []byte("job")}}},
 		Keys: []object.KeyRef{{Name: name}, {DB: 1, Name: []byte("read")}}, Rows: []Row{{Ref: object.KeyRef{Name: name}, Bytes: row}},
 	}
+	recorded := *entry
+	recorded.Record = &Record{Stamp: entry.Stamp, Owner: 7, Events: []byte("\x03set\x00\x01k")}
 	return []sample{
 		{"read, compared", &Read{Header: sampleHead, Slot: 5, Compare: true, Keys: []KeyRead{{Ref: object.KeyRef{DB: 15, Name: name}, Digest: 0xc1c2c3c4c5c6c7c8}}}},
 		{"read of elements and of a whole key", &Read{Header: sampleHead, Slot: 5, Hints: true, Keys: []KeyRead{
@@ -116,6 +118,8 @@ func samples() []sample {
 		{"guarded write", &Write{Header: sampleHead, Slot: 5, Reason: ReasonClient, Guarded: true}},
 		{"read under a ballot", &Read{Header: sampleHead, Slot: 5, Guard: GuardBallot, Ballot: version.Ballot, Keys: []KeyRead{{Ref: object.KeyRef{Name: name}}}}},
 		{"forwarded transaction", &Forward{Header: sampleHead, Slot: 5, Write: true, Register: true, Body: []byte("exec")}},
+		{"write with a record", &Write{Header: sampleHead, Slot: 16383, Reason: ReasonClient, Rows: entry.Rows, Record: recorded.Record}},
+		{"entry with a record", &Accept{Header: sampleHead, Version: version, Entries: []*Entry{&recorded, entry}}},
 	}
 }
 

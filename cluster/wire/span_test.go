@@ -26,6 +26,7 @@ var anyStep = rapid.Custom(func(t *rapid.T) Step {
 	case StepPrepare, StepCommit:
 		span := &Span{ID: s.ID, Prepared: s.Kind == StepPrepare, Home: anySlot.Draw(t, "home"), Others: list(t, anySlot, 200), Until: anyStamp.Draw(t, "until").HLC}
 		s.Delay, s.Entry = rapid.Uint32().Draw(t, "delay"), &Entry{Stamp: anyStamp.Draw(t, "stamp"), Slot: anySlot.Draw(t, "slot"), Span: span}
+		s.Entry.Record = anyRecord.Draw(t, "record")
 		for _, k := range keys {
 			s.Entry.Keys = append(s.Entry.Keys, k.Ref)
 			s.Entry.Rows = append(s.Entry.Rows, Row{Ref: k.Ref, Bytes: rowOf(sampleStamp(1), []byte("v"))})

@@ -65,6 +65,9 @@ var (
 	anyKeyedRow = rapid.Custom(func(t *rapid.T) KeyedRow {
 		return KeyedRow{rapid.SampledFrom([]object.Slot{0, 5, 6, object.SlotCount - 1}).Draw(t, "slot"), anyRow.Draw(t, "row")}
 	})
+	anyRecord = rapid.Ptr(rapid.Custom(func(t *rapid.T) Record {
+		return Record{Stamp: anyStamp.Draw(t, "stamp"), Owner: object.NodeID(rapid.Uint64().Draw(t, "owner")), Events: anyBytes(9000).Draw(t, "events")}
+	}), true)
 	anyMessage = rapid.OneOf(
 		rapid.Custom(func(t *rapid.T) Message {
 			return &Ring{Header: anyHead.Draw(t, "head"), Body: anyBytes(9000).Draw(t, "body")}
@@ -93,6 +96,7 @@ var (
 				Attempt: rapid.Uint8().Draw(t, "attempt"), Tell: rapid.Bool().Draw(t, "tell"), Acks: rapid.Bool().Draw(t, "acks"), Last: object.HLC(rapid.Uint64().Draw(t, "last")),
 				Stamp: anyStamp.Draw(t, "stamp"), For: object.NodeID(rapid.Uint64().Draw(t, "for")), Rows: list(t, anyRow, 6),
 				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"), Previous: object.HLC(rapid.Uint64().Draw(t, "previous")),
+				Record: anyRecord.Draw(t, "record"),
 			}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
