@@ -30,6 +30,8 @@ bench-bullmq: tools-clients ## a BullMQ queue with and without a hash tag
 	$(call measure,workers,TestBullMQRate)
 bench-documents: tools-kvrocks ## JSON commands; installs Kvrocks (root)
 	$(call measure,documents,TestCost)
+bench-feed: ## CPU time, lag and disk space of the change feed on three nodes (FEED_TIME=10m)
+	$(call measure,feed,TestCost)
 bench-setbit: ## SETBIT in a large and in a small string
 	$(call measure,collections,TestSetBitByLength)
 

@@ -38,6 +38,8 @@ embedding: ## start and stop embedded nodes, and look for leaks
 	STARTS=100 .ci/gotest -tags blackbox ./embedded/... && .ci/system embedding,cli -run 'OutsideModule|UnixSocket'
 exports: tools-test tools-servers ## export RDB files, and load them into Redis and Valkey
 	$(call system,export)
+feed: tools-servers ## compare the change feed with Redis's notifications, and keep a mirror through faults
+	$(call system,feed) -skip TestCost
 full-disks: ## fill the disks of all nodes (root)
 	$(call system,fulldisk)
 hints: tools-test ## deliver the writes that a replica has missed

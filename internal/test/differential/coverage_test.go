@@ -83,7 +83,7 @@ func (c *census) count(steps []Step) {
 func dataCommands(t *testing.T, addr string) (names []string) {
 	t.Helper()
 	for _, category := range []string{"read", "write", "keyspace"} {
-		reply, err := parse([]byte(harness.Dial(t, addr).Do("COMMAND", "LIST", "FILTERBY", "ACLCAT", category)))
+		reply, err := Parse([]byte(harness.Dial(t, addr).Do("COMMAND", "LIST", "FILTERBY", "ACLCAT", category)))
 		if err != nil || len(reply.Elems) == 0 {
 			t.Fatalf("commands of %s at %s: %+v, %v", category, addr, reply, err)
 		}

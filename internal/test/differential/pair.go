@@ -199,7 +199,7 @@ func (s *side) scan(c *harness.Conn, step Step) answer {
 		if err != nil {
 			return answer{raw, err}
 		}
-		page, err := parse(raw)
+		page, err := Parse(raw)
 		if err != nil || len(page.Elems) != 2 {
 			return answer{raw, err} // an error reply, or QUEUED
 		}
@@ -256,11 +256,11 @@ func (r *run) compare(step Step, redis, rondo []byte) *Difference {
 	defer r.follow(step, redis)
 	args, queue := step.command(), r.queued[step.Conn]
 	d := &Difference{Step: step, Redis: string(redis), Rondo: string(rondo)}
-	a, err := parse(redis)
+	a, err := Parse(redis)
 	if err != nil {
 		return d
 	}
-	b, err := parse(rondo)
+	b, err := Parse(rondo)
 	if err != nil {
 		return d
 	}

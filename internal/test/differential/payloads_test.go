@@ -68,7 +68,7 @@ type payloadServer struct {
 
 func (s payloadServer) do(args ...string) Reply {
 	s.t.Helper()
-	reply, err := parse([]byte(s.conn.Do(args...)))
+	reply, err := Parse([]byte(s.conn.Do(args...)))
 	if err != nil || reply.isError() {
 		s.t.Fatalf("%.80q: %s, %v", args[:2], reply.Text, err)
 	}

@@ -17,8 +17,8 @@ type Reply struct {
 	Elems []Reply
 }
 
-// parse takes apart bytes that are one whole reply.
-func parse(raw []byte) (Reply, error) {
+// Parse takes apart bytes that are one whole reply.
+func Parse(raw []byte) (Reply, error) {
 	r, rest, err := parseOne(raw)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes after the reply", len(rest))

@@ -3,7 +3,7 @@
 // TestOldDirectories and TestStoppedCluster start this build on the data directories in testdata, which earlier releases have written.
 //
 // TestRollingUpgrade replaces the nodes of a cluster of release 0.6 one by one, while clients write, read and run transactions at QUORUM
-// through all nodes. No acknowledged write may be lost.
+// through all nodes. No acknowledged write may be lost. The upgraded cluster then turns the change feed on.
 // A command may fail only during a restart, and only with a broken connection, TIMEOUT, UNAVAILABLE or LOADING.
 // TestPlacementAfterUpgrade upgrades nine nodes under the same load, and then limits their peers.
 // The other tests run 0.6 too, and check which nodes are refused, and that settings and backups work during the upgrade.

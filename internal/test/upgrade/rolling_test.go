@@ -46,6 +46,7 @@ func TestRollingUpgrade(t *testing.T) {
 				l.checkFlush(ring)
 				t.Logf("node %d is upgraded: %d steps so far, %d failed during restarts", i+1, l.succeeded.Load(), l.excused.Load())
 			}
+			l.checkFeed(ring)
 			l.stop()
 			for _, c := range l.clients {
 				harness.Must(t, l.verifyAll(t.Context(), c))
@@ -237,6 +238,32 @@ func (l *load) checkFlush(ring *harness.Ring) {
 			l.t.Errorf("FLUSHDB through node %d has left %d keys: %v", i+1, left, err)
 		}
 	}
+}
+
+// checkFeed turns the change feed on. It must name each key of the load's ledgers, and have one event for each write through each node.
+func (l *load) checkFeed(ring *harness.Ring) {
+	const keys = 20
+	ctx, feed := l.t.Context(), connect(l.t, ring.Nodes[0], 15)
+	harness.Must(l.t, l.clients[0].ConfigSet(ctx, "feed.db", "15").Err())
+	for i := range keys * len(l.clients) {
+		_, err := pick([]sender{plainly, inMulti, inScript})(ctx, l.clients[i/keys], []command{{"SET", fmt.Sprint("fed:", i%keys), i}})
+		harness.Must(l.t, err)
+	}
+	harness.Eventually(l.t, harness.Patience, "the events of the feed", func() error {
+		entries, err := feed.XRange(ctx, "rondo:feed:0", "-", "+").Result()
+		events := make(map[any]int)
+		for _, e := range entries {
+			events[e.Values["key"]]++
+		}
+		for i := range keys {
+			n := events[fmt.Sprint("fed:", i)]
+			err = cmp.Or(err, harness.Unless(n == len(l.clients), "fed:%d has %d events", i, n))
+		}
+		for _, ledger := range l.Ledgers {
+			err = cmp.Or(err, harness.Unless(events[ledger.Key] > 0, "%s has no event", ledger.Key))
+		}
+		return err
+	})
 }
 
 // checkPubSub checks that a subscriber on each node gets a message from each node.
