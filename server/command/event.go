@@ -83,7 +83,7 @@ func (b *Batch) AddEvents(to *outbox.Events) {
 
 // notesFormerState reports whether the events of a write depend on its keys, even if the write is blind.
 func notesFormerState(op Op) bool {
-	n, ok := op.(*noting)
+	n, ok := admit(op).(*noting)
 	return ok && n.wanted&(EventExpired|EventNew) != 0
 }
 
@@ -178,61 +178,59 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	}
 	keys := o.Reads().Keys
 	touched := make([]touch, len(keys))
-	if len(v.Keys) == len(keys) { // a write without looking may have no view
-		for i := range touched {
-			touched[i].before, touched[i].known = v.Keys[i].Exists(), true
-			if touched[i].expired = v.Keys[i].HidesExpired(); touched[i].expired {
-				endExpiry(m, first, i)
+	known := len(v.Keys) == len(keys) // a write without looking may have no view
+	for j := first; j < len(m.Changes); j++ {
+		touched[m.Changes[j].Key].note(&m.Changes[j])
+	}
+	var ends []object.Change
+	for i := range touched {
+		t := &touched[i]
+		if t.key = keys[i]; known {
+			t.known, t.before, t.expired = true, v.Keys[i].Exists(), v.Keys[i].HidesExpired()
+		}
+		t.after = (t.before || t.changed) && !t.deleted
+		if t.expired && t.changed {
+			o.add(EventExpired, "expired", t)
+			if !t.expires && !t.persists && !t.deleted { // the sweep would report the expiry again; what it hides stays hidden
+				ends = append(ends, object.Change{Key: i, SetExpiry: true})
 			}
 		}
 	}
-	for i := range touched {
-		t := &touched[i]
-		t.key = keys[i]
-		var after object.KeyState
-		if t.known {
-			after = v.Keys[i]
-			after.Elements = slices.Clone(after.Elements)
-			object.PrepareChanges(m.Changes[first:], func(key int) *object.KeyState {
-				if key != i {
-					return nil
-				}
-				return &after
-			})
-		}
-		for j := first; j < len(m.Changes); j++ {
-			c := m.Changes[j]
-			if c.Key != i {
-				continue
-			}
-			t.note(&c)
-			if c.SetElement && !t.altered {
-				old, had := after.Element(c.Sub)
-				t.altered = !had || !bytes.Equal(old, c.Bytes)
-			}
-			if t.known {
-				after.Apply(&c, in.Stamp)
-			}
-		}
-		t.after = t.changed && !t.deleted
-		if t.known {
-			t.after = after.Exists()
-		}
+	m.Changes = slices.Insert(m.Changes, first, ends...)
+	if known {
+		rehearse(touched, v, m.Changes[first:], in.Stamp)
 	}
 	o.notify(o, touched)
 	return reply
 }
 
-// endExpiry adds the removal of an expiry that has passed, before other changes of the key. What it hides stays hidden, and nobody tells
-// again that the key has expired. Writes of the expiry do that by themselves.
-func endExpiry(m *object.Mutation, first, key int) {
-	if slices.ContainsFunc(m.Changes[first:], func(c object.Change) bool {
-		return c.Key == key && len(c.Sub) == 0 && (c.SetExpiry || c.Clear == object.ClearAll)
-	}) ||
-		!slices.ContainsFunc(m.Changes[first:], func(c object.Change) bool { return c.Key == key }) {
-		return
+// rehearse applies changes to copies of the keys whose outcome depends on their state. It sets after and altered.
+func rehearse(touched []touch, v *object.View, changes []object.Change, stamp object.Stamp) {
+	stateOf := func(key int) *object.KeyState {
+		t := &touched[key]
+		if t.partial && t.state == nil {
+			t.state, t.altered = new(v.Keys[key]), false
+			t.state.Elements = slices.Clone(t.state.Elements)
+		}
+		return t.state
 	}
-	m.Changes = slices.Insert(m.Changes, first, object.Change{Key: key, SetExpiry: true})
+	object.PrepareChanges(changes, stateOf)
+	for _, c := range changes {
+		t, k := &touched[c.Key], stateOf(c.Key)
+		if k == nil {
+			continue
+		}
+		if (c.SetElement || c.Add && len(c.Sub) > 0) && !t.altered {
+			old, had := k.Element(c.Sub)
+			t.altered = !had || c.Add && c.Int != 0 || c.SetElement && !bytes.Equal(old, c.Bytes)
+		}
+		k.Apply(&c, stamp)
+	}
+	for i := range touched {
+		if t := &touched[i]; t.state != nil {
+			t.after = t.state.Exists()
+		}
+	}
 }
 
 // touch is what an operation did to one key.
@@ -247,11 +245,20 @@ type touch struct {
 	expires       bool // it got an expiry
 	persists      bool // its expiry was removed
 	counted       bool // its counter was incremented
+
+	// The last changed element got an expiry, lost its expiry, or was deleted.
+	fieldExpires, fieldPersists, fieldDropped bool
+
+	partial bool             // a change neither writes a whole string nor deletes the key
+	state   *object.KeyState // see rehearse
 }
 
 func (t *touch) note(c *object.Change) {
-	t.changed = true
+	whole := len(c.Sub) == 0 && (c.Clear == object.ClearAll || c.SetValue && c.Kind != object.ValueNone)
+	t.changed, t.partial = true, t.partial || !whole
 	if len(c.Sub) > 0 {
+		t.altered = t.altered || c.SetElement || c.Add
+		t.fieldExpires, t.fieldPersists, t.fieldDropped = c.SetExpiry && c.ExpireAt != 0, c.SetExpiry && c.ExpireAt == 0, c.DropElement
 		return
 	}
 	t.deleted = c.Clear == object.ClearAll
@@ -267,11 +274,8 @@ func (o *noting) add(class EventClass, name string, t *touch) {
 	}
 }
 
-// appear tells that a key has expired, or is new, before what the command did to it.
+// appear tells that a key is new, before what the command did to it.
 func (o *noting) appear(t *touch) {
-	if t.expired && t.changed {
-		o.add(EventExpired, "expired", t)
-	}
 	if t.known && !t.before && t.after {
 		o.add(EventNew, "new", t)
 	}
@@ -300,6 +304,26 @@ func (o *noting) changed(name string, ts []touch) {
 // notifyAs is the notifier of a command whose event always has the same name.
 func notifyAs(name string) notifier {
 	return func(o *noting, ts []touch) { o.changed(name, ts) }
+}
+
+// notifyPairs is the notifier of MSET and its variants. A key that is named twice has its events twice.
+func notifyPairs(o *noting, ts []touch) {
+	keys := o.Op.(interface {
+		named() int
+		at(i int) int
+	})
+	for i := range keys.named() {
+		t := &ts[keys.at(i)]
+		if t.deleted {
+			o.add(EventGeneric, "del", t)
+			continue
+		}
+		if o.appear(t); t.expires { // unlike SET
+			o.add(EventGeneric, "expire", t)
+		}
+		o.add(EventString, "set", t)
+		t.before = true
+	}
 }
 
 // Events implements Eventful: those of all operations, in their order.

@@ -389,3 +389,24 @@ func evalHSetEx(o fieldCall, k *object.KeyState, m *object.Mutation) resp.Value 
 	}
 	return resp.Int(1)
 }
+
+// notifyFields is the notifier of a command that changes the expiry of fields. Its own event, if it has one, comes first.
+func notifyFields(name string) notifier {
+	return func(o *noting, ts []touch) {
+		t := &ts[0]
+		if o.appear(t); name != "" {
+			o.add(EventHash, name, t)
+		}
+		switch {
+		case t.fieldExpires:
+			o.add(EventHash, "hexpire", t)
+		case t.fieldPersists:
+			o.add(EventHash, "hpersist", t)
+		case t.fieldDropped:
+			o.add(EventHash, "hdel", t)
+		}
+		if !t.after {
+			o.add(EventGeneric, "del", t)
+		}
+	}
+}

@@ -30,18 +30,18 @@ func (hashType) commands(l Limits) []Command {
 		{Name: "hincrby", Parse: parseHIncrBy},
 		{Name: "hincrbyfloat", Parse: parseHIncrByFloat},
 
-		{Name: "hexpire", Parse: expiringFields("hexpire", afterSeconds)},
-		{Name: "hpexpire", Parse: expiringFields("hpexpire", afterMillis), notify: notifyAs("hexpire")},
-		{Name: "hexpireat", Parse: expiringFields("hexpireat", atSeconds), notify: notifyAs("hexpire")},
-		{Name: "hpexpireat", Parse: expiringFields("hpexpireat", atMillis), notify: notifyAs("hexpire")},
+		{Name: "hexpire", Parse: expiringFields("hexpire", afterSeconds), notify: notifyFields("")},
+		{Name: "hpexpire", Parse: expiringFields("hpexpire", afterMillis), notify: notifyFields("")},
+		{Name: "hexpireat", Parse: expiringFields("hexpireat", atSeconds), notify: notifyFields("")},
+		{Name: "hpexpireat", Parse: expiringFields("hpexpireat", atMillis), notify: notifyFields("")},
 		{Name: "httl", Parse: ofFields(fieldTimeLeft(afterSeconds)), Hits: HitSeen},
 		{Name: "hpttl", Parse: ofFields(fieldTimeLeft(afterMillis)), Hits: HitSeen},
 		{Name: "hexpiretime", Parse: ofFields(fieldTimeLeft(atSeconds)), Hits: HitSeen},
 		{Name: "hpexpiretime", Parse: ofFields(fieldTimeLeft(atMillis)), Hits: HitSeen},
 		{Name: "hpersist", Parse: ofFields(persistField)},
 		{Name: "hgetdel", Parse: withFields(evalHGetDel), notify: notifyAs("hdel")},
-		{Name: "hgetex", Parse: parseHGetEx, notify: notifyAs("hexpire")},
-		{Name: "hsetex", Parse: parseHSetEx, notify: notifyAs("hset")},
+		{Name: "hgetex", Parse: parseHGetEx, notify: notifyFields("")},
+		{Name: "hsetex", Parse: parseHSetEx, notify: notifyFields("hset")},
 	}
 }
 

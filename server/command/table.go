@@ -55,10 +55,10 @@ func stringCommands(l Limits) []Command {
 		{Name: "setnx", Parse: parseMSetNX, notify: notifyAs("set"), Heads: true},
 		{Name: "setex", Parse: setExpiring("setex", afterSeconds), notify: notifyAs("set"), Heads: true},
 		{Name: "psetex", Parse: setExpiring("psetex", afterMillis), notify: notifyAs("set"), Heads: true},
-		{Name: "mset", Parse: parseMSet, Split: SplitPairs, notify: notifyAs("set"), Heads: true},
-		{Name: "msetex", Parse: parseMSetEx, notify: notifyAs("set"), Heads: true},
+		{Name: "mset", Parse: parseMSet, Split: SplitPairs, notify: notifyPairs, Heads: true},
+		{Name: "msetex", Parse: parseMSetEx, notify: notifyPairs, Heads: true},
 		{Name: "lcs", Parse: l.parseLCS, Hits: HitSeen},
-		{Name: "msetnx", Parse: parseMSetNX, notify: notifyAs("set"), Heads: true},
+		{Name: "msetnx", Parse: parseMSetNX, notify: notifyPairs, Heads: true},
 		{Name: "append", Parse: l.parseAppend, notify: notifyString("append")},
 		{Name: "setrange", Parse: l.parseSetRange, notify: notifyString("setrange")},
 
