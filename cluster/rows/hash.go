@@ -11,8 +11,8 @@ import (
 // A field expires without a write, so the number of fields in a key row may be out of date. Only an operation that asks for the number counts
 // all fields again.
 
-// walkAlong is up to how many elements a write counts anew to store the result.
-const walkAlong = 1 << 10
+// WalkAlong is up to how many elements a write counts anew to store the result.
+const WalkAlong = 1 << 10
 
 // expiryScan is what walks over the fields of one stale key have found, so that a run of operations on the key does not repeat them.
 type expiryScan struct {
@@ -96,7 +96,7 @@ func (key Key) fieldLives() (lives bool, err error) {
 func (key Key) countsAlong() bool {
 	k := key.state
 	switch {
-	case k.Count(object.SubHashField) > walkAlong:
+	case k.Count(object.SubHashField) > WalkAlong:
 		return false
 	case key.host.Standalone(): // it keeps no tombstones
 		return true
@@ -105,9 +105,9 @@ func (key Key) countsAlong() bool {
 	if !last.long {
 		err := key.eachElement(false, func([]byte, *object.ElementRow) bool {
 			rows++
-			return rows <= 2*walkAlong
+			return rows <= 2*WalkAlong
 		})
-		last.long = err == nil && rows > 2*walkAlong
+		last.long = err == nil && rows > 2*WalkAlong
 	}
 	return !last.long
 }

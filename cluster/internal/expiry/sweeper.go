@@ -249,8 +249,8 @@ func (s *Sweeper) removePart(ctx context.Context, r *removals, candidates [][]by
 			s.fetchElements(r, next)
 			unfetched = len(candidates) - len(next)
 		}
-		some := nextOfOneKey(candidates)
-		if err := s.start(r, some); first == nil && !errors.Is(err, object.ErrUnreachable) {
+		some, continued := nextOfOneKey(candidates)
+		if err := s.start(r, some, continued); first == nil && !errors.Is(err, object.ErrUnreachable) {
 			first = err
 		}
 		if candidates = candidates[len(some):]; len(r.sizes) == s.pressure.calls() {
@@ -273,17 +273,17 @@ func (s *Sweeper) fetchElements(r *removals, candidates [][]byte) {
 	}
 }
 
-// nextOfOneKey returns the first candidate if it is a key row, and else the first few fields of one key.
-func nextOfOneKey(candidates [][]byte) [][]byte {
+// nextOfOneKey returns the first candidate if it is a key row, and else the first few fields of one key. continued says that the key has more.
+func nextOfOneKey(candidates [][]byte) (some [][]byte, continued bool) {
 	owner, n := candidates[0][:object.KeyRowLen(candidates[0])], 1
 	for len(owner) > 0 && n < min(len(candidates), dynamo.MaxExpiryFields) && bytes.HasPrefix(candidates[n], owner) {
 		n++
 	}
-	return candidates[:n]
+	return candidates[:n], len(owner) > 0 && n < len(candidates) && bytes.HasPrefix(candidates[n], owner)
 }
 
 // start starts the operation for a key row, or for fields of one key, if this node is the primary.
-func (s *Sweeper) start(r *removals, rows [][]byte) error {
+func (s *Sweeper) start(r *removals, rows [][]byte, continued bool) error {
 	rk, err := object.ParseRowKey(rows[0])
 	if err != nil {
 		return fmt.Errorf("key of an expired row: %w", err)
@@ -300,7 +300,7 @@ func (s *Sweeper) start(r *removals, rows [][]byte) error {
 	if err != nil || len(rows) == 0 || !s.View.IsPrimary(rk.Slot) {
 		return err
 	}
-	op := &Op{sweeper: s, slot: rk.Slot}
+	op := &Op{ExpiryOp: dynamo.ExpiryOp{Continued: continued}, sweeper: s, slot: rk.Slot}
 	if op.Key[0] = rk.Ref; len(rk.Sub) > 0 {
 		for _, row := range rows {
 			op.Fields = append(op.Fields, row[len(owner):])

@@ -1,6 +1,7 @@
 package request
 
 import (
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 )
@@ -10,10 +11,14 @@ import (
 type ExpiryOp struct {
 	Key    [1]object.KeyRef
 	Fields [][]byte // subs, no two equal; empty for the key's own expiry
+	// Continued says that another operation removes more fields. Only the last operation reports that the hash is gone.
+	Continued bool
 
 	// Expired is set by Eval if the key's own expiry hid something.
 	Expired bool
-	gone    bool // the key does not exist
+
+	counts bool             // it reads the number of the live fields
+	hash   *object.KeyState // in the view, if the hash may end with this operation
 }
 
 // RemovesKey reports whether an operation is or embeds the ExpiryOp of a whole key.
@@ -30,13 +35,24 @@ func (o *ExpiryOp) Reads() object.ReadSet {
 	for _, sub := range o.Fields {
 		reads.Elements = append(reads.Elements, object.ElementRef{Sub: sub})
 	}
+	if o.counts {
+		reads.Elements = append(reads.Elements, object.ElementRef{Count: true})
+	}
 	return reads
 }
 
 // Eval implements Op.
-func (o *ExpiryOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
+func (o *ExpiryOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	k := &v.Keys[0]
-	o.gone = len(o.Fields) > 0 && !k.Exists()
+	// A standalone node counts a small hash when it stores it, and drops all its rows if no field is alive. No operation would follow.
+	if left := k.Count(object.SubHashField) - len(o.Fields); in.Alone && !o.wholeKey() && !o.counts && k.Stale() && left <= rows.WalkAlong {
+		o.counts = true
+		m.ReadMore()
+		return
+	}
+	if o.hash = nil; in.Alone || !o.Continued {
+		o.hash = k
+	}
 	if len(o.Fields) == 0 && k.ExpiryPassed() {
 		// The key may have been written since it expired, or have been empty before. Its expiry would stay in the row for ever then.
 		o.Expired = k.HidesExpired()
@@ -49,10 +65,10 @@ func (o *ExpiryOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
-// AddEvents implements EventSource.
+// AddEvents implements EventSource. It looks at the changed view, because expired fields may count until their removal.
 func (o *ExpiryOp) AddEvents(to *outbox.Events) {
 	if len(o.Fields) > 0 {
-		to.AddExpiredFields(o.Key[0], o.gone)
+		to.AddExpiredFields(o.Key[0], o.hash != nil && len(o.hash.Row.Summaries) > 0 && !o.hash.Exists())
 	} else if o.Expired {
 		to.Add(outbox.ClassExpired, "expired", o.Key[0])
 	}
