@@ -150,6 +150,11 @@ func TestCommands(t *testing.T) {
 func (p *pair) playCases(t *testing.T, cases []string, v variant) {
 	p.both(t, "SELECT "+v.db+"; SET dumped 1")
 	dump, stated := must(t, p.rondo, split("DUMP dumped")...).Text, make(map[key]string)
+	numbers := 3000
+	if testing.Short() {
+		numbers = 200
+	}
+	many := strings.Join(each(numbers, "%d"), " ")
 	for _, line := range cases {
 		line, events, lacking := strings.Cut(line, " => ")
 		prefix := fmt.Sprintf("%s (%s %t)", line, v.form, v.expired) // so a difference names its case
@@ -157,7 +162,7 @@ func (p *pair) playCases(t *testing.T, cases []string, v variant) {
 			prefix = "{" + prefix + "}"
 		}
 		a, b, c := prefix+" A", prefix+" B", prefix+" C"
-		commands, words := split(line), map[string]string{"A": a, "B": b, "C": c, "$dump": dump}
+		commands, words := split(strings.ReplaceAll(line, "$many", many)), map[string]string{"A": a, "B": b, "C": c, "$dump": dump}
 		for _, command := range commands {
 			for i, word := range command {
 				if words[word] != "" {

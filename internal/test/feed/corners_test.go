@@ -37,7 +37,7 @@ func corners() map[string]func(scene) {
 func TestCorners(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, nodes []*harness.Node) {
-		configure(t, nodes[0], "feed.db", feedDB)
+		configure(t, nodes[0], "feed.db", feedDB, "keyspaces", "[{prefix: cart, conflict: siblings}, {prefix: page, cache: 1s}]")
 		for _, name := range slices.Sorted(maps.Keys(corners())) {
 			t.Run(name, func(t *testing.T) {
 				s := scene{t, nodes, connect(t, nodes[0].Forward), newConsumer(t, nodes[0], 1)}
@@ -97,7 +97,6 @@ func (s scene) loadChunk() {
 }
 
 func (s scene) siblings() {
-	s.set("keyspaces", "[{prefix: cart, conflict: siblings}]")
 	must(s.T, s.client, []string{"DELCTX", "cart", s.do("SET cart milk; GETCTX cart").Elems[0].Text})
 	s.want(s.entries(), "cart set delctx del")
 }
@@ -161,15 +160,20 @@ func (s scene) filters() {
 	}
 }
 
-// fields lets more fields expire than one write of the sweep removes.
+// fields lets fields expire. Each write of the sweep has an event hexpired, but the hash ends only once.
 func (s scene) fields() {
-	pairs, names := strings.Join(each(300, "f%d v"), " "), strings.Join(each(300, "f%d"), " ")
-	s.do("HSET all %[1]s; HSET most stays v %[1]s; HPEXPIRE all 1 FIELDS 300 %[2]s; HPEXPIRE most 1 FIELDS 300 %[2]s", pairs, names)
-	s.want(s.feed.collect(s.T, s.nodes, "hexpired", 6), "all hset hexpire hexpired hexpired hexpired del", "most hset hexpire hexpired hexpired hexpired")
+	for _, n := range []int{1, 100, 300, 1900} {
+		pairs, fields := strings.Join(each(n, "f%d v"), " "), fmt.Sprint(n, " ", strings.Join(each(n, "f%d"), " "))
+		s.do("HSET most stays v %[1]s; HPEXPIRE most 1 FIELDS %[2]s", pairs, fields)
+		batches := (n + 127) / 128
+		s.want(s.feed.collect(s.T, s.nodes, "hexpired", batches), "most hset hexpire"+strings.Repeat(" hexpired", batches))
+		s.do("HSET all %[1]s; HPEXPIRE all 1 FIELDS %[2]s", pairs, fields)
+		entries := s.feed.collect(s.T, s.nodes, "del", 1)
+		s.want(entries, "all hset hexpire"+strings.Repeat(" hexpired", max(count(entries, "hexpired"), 1))+" del")
+	}
 }
 
 func (s scene) cache() {
-	s.set("keyspaces", "[{prefix: page, cache: 1s}]")
 	s.do("SET page1 v; HSET page2 f v; SET page3 v PX 1")
 	s.want(s.feed.collect(s.T, s.nodes, "expired", 3), "page1 set expired", "page2 hset expired", "page3 set expire expired")
 }

@@ -39,7 +39,7 @@ func TestMirror(t *testing.T) {
 		m.check()
 	})
 	t.Run("cluster", func(t *testing.T) {
-		ring := harness.StartRing(t, 3, harness.Options{})
+		ring := harness.StartRing(t, 3, harness.Options{Flags: []string{"--partition.slots", "256"}})
 		m := startMirror(t, ring.Members)
 		primary := func() *harness.Node { return ring.Primaries(ring.Nodes[0])("rondo:feed:0") }
 		for i := range kills {
@@ -60,7 +60,7 @@ func TestMirror(t *testing.T) {
 		lost.Kill()
 		harness.Must(t, os.RemoveAll(lost.Dir))
 		ring.Remove(lost)
-		ring.Admitted(ring.Join(t, "heir", harness.Options{Flags: []string{"--replace", lost.Clients}}))
+		ring.Admitted(ring.Join(t, "heir", harness.Options{Flags: append([]string{"--replace", lost.Clients}, ring.Options.Flags...)}))
 		m.progress()
 		ring.Grow("fourth")
 		m.progress()

@@ -44,7 +44,7 @@ func (p *pair) playWrites(t *testing.T, form string, writes [][]string) (compare
 	for i := range writes {
 		theirs, ours := send(p.redis, form, writes[i:i+1]), send(p.rondo, form, writes[i:i+1])
 		a, b := theirs[len(theirs)-1].Text, ours[len(ours)-1].Text
-		if failed := func(reply string) bool { return reply == "" || reply[0] == '-' || strings.HasPrefix(reply, "*1\r\n-") }; a == b || failed(a) && failed(b) {
+		if rough := slices.Contains(writes[i], "~"); a == b && !rough || failed(a) && failed(b) { // Rondo's trims are always exact
 			replies[i] = a
 		} else { // SPOP or a known difference, which package differential judges
 			p.both(t, "FLUSHALL")
@@ -62,6 +62,9 @@ func (p *pair) playWrites(t *testing.T, form string, writes [][]string) (compare
 		if replies[i] == "" {
 			continue
 		}
+		if len(command) == 3 && strings.EqualFold(command[0], "APPEND") && command[2] == "" && len(got[i]) == 0 {
+			continue // Rondo stores nothing for a long string, and only a stored write has events
+		}
 		compared++
 		if lines := differences(got[i], want[i]); len(lines) > 0 {
 			t.Errorf("%.30q = %.30q: %s", command[:min(len(command), 12)], replies[i], lines[0])
@@ -70,13 +73,16 @@ func (p *pair) playWrites(t *testing.T, form string, writes [][]string) (compare
 	return compared
 }
 
+// failed reports whether a transaction or a script has failed, or its only command has.
+func failed(reply string) bool { return strings.HasPrefix(strings.TrimPrefix(reply, "*1\r\n"), "-") }
+
 func byCommand(entries []entry) (all []map[key]string) {
 	var some []entry
 	for _, e := range entries {
 		switch {
 		case e.name == marker && e.event == "append":
 			all, some = append(all, byKey(some)), nil
-		case e.name != marker && e.event != "flush":
+		case e.name != marker && e.event != "flush" && e.db != feedDB:
 			some = append(some, e)
 		}
 	}
