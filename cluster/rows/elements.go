@@ -24,8 +24,32 @@ func (key Key) loadElement(s *Scratch, sub []byte) error {
 	return cmp.Or(err, key.budget.Err())
 }
 
+// transientBytes is enough for the row of a page.
+const transientBytes = object.PageSize + 128
+
+// loadTransient is loadElement into a buffer that the next call overwrites. So it takes nothing from the budget.
+func (key Key) loadTransient(s *Scratch, sub []byte) error {
+	at, known := key.state.FindElement(sub)
+	if known {
+		return nil
+	}
+	if s.transient == nil {
+		s.transient = make([]byte, 0, transientBytes)
+	}
+	e, stored, err := key.readElementInto(s.transient, s, sub)
+	if stored {
+		key.state.InsertElement(at, sub).Row = e
+	}
+	return err
+}
+
 // readElement returns the stored version of an element.
 func (key Key) readElement(s *Scratch, sub []byte) (e object.ElementRow, stored bool, err error) {
+	return key.readElementInto(nil, s, sub)
+}
+
+// readElementInto is readElement with an empty buffer for the row.
+func (key Key) readElementInto(buf []byte, s *Scratch, sub []byte) (e object.ElementRow, stored bool, err error) {
 	if packed := key.state.Row.Packed; packed != nil {
 		e, stored = packed.Find(sub)
 		return e, stored, nil
@@ -33,7 +57,7 @@ func (key Key) readElement(s *Scratch, sub []byte) (e object.ElementRow, stored 
 	s.key = append(key.appendRowKey(s.key[:0]), sub...)
 	row, known := key.opts.Elements.Get(s.key)
 	if !known {
-		row, err = key.host.Get(nil, s.key)
+		row, err = key.host.Get(buf, s.key)
 	}
 	if err == nil && row != nil {
 		err = e.DecodeRow(row)

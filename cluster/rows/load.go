@@ -91,6 +91,8 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 		switch {
 		case e.IsString():
 			err = key.LoadString(s)
+		case e.Transient:
+			err = key.loadTransient(s, e.Sub)
 		case e.Run == nil && len(e.Sub) > 0 && !hasAllRows(key.state):
 			err = key.loadElement(s, e.Sub)
 		case e.Run == nil, key.state.AllElements:

@@ -158,6 +158,7 @@ type Scratch struct {
 
 	key         []byte
 	pack        []byte
+	transient   []byte      // see object.ElementRef.Transient
 	loaded      []loadedRow // by key
 	strings     bool        // object.ReadSet.Strings
 	noStrings   bool        // object.ReadSet.NeedsNoStrings

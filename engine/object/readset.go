@@ -51,6 +51,9 @@ type ElementRef struct {
 	Sample *Sample
 	// InView qualifies Long: the view has the live elements, however many they are. It may lack the deleted ones: see KeyState.LiveOnly.
 	InView bool
+	// Transient, with a Sub, is for Input.Load: the element's bytes are valid only until the next transient load. The caller must remove
+	// the element from the view.
+	Transient bool
 }
 
 // Whole reports whether it names all elements.

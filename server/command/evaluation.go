@@ -25,6 +25,7 @@ type evaluation struct {
 	remote, tiered bool
 
 	guesses guesses
+	page    transientPage
 	waits   *waitClock // of a batch; else nil
 	idTime  int64      // see object.Input.IDTime
 
@@ -113,6 +114,11 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 		}
 		if tries.Stuck(reads) {
 			return stuckReply(), nil
+		}
+		if x.mayDropPage(reads) {
+			if reply, done, err := x.runOnPage(op, reads, tick); done || err != nil {
+				return reply, err
+			}
 		}
 	}
 }

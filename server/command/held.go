@@ -95,6 +95,7 @@ type values struct {
 	text              int            // the change, from 1 on, that holds a large string
 	textHeld          bool           // a script has written that string, so it is counted
 	large             map[string]int // the changes that hold large elements, by sub; only for scripts
+	dropped           int            // how many pages were read and not kept; see transientPage
 	buffer            []byte         // see object.Mutation.Buffer
 }
 

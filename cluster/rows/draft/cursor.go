@@ -43,6 +43,12 @@ func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok boo
 	return load, load == nil
 }
 
+// ShowStored adds a stored element to the view, but not to the draft. REQUIRES: the draft is Unchanged, and has one counted type.
+func (d *Key) ShowStored(e *object.ElementState) {
+	d.grow(0)
+	d.shown = append(d.shown, *e)
+}
+
 // View returns the key with all that Show has added since Look, as a view of one key. It is valid until the next Look or Apply.
 func (d *Key) View() []object.KeyState {
 	k := d.State()

@@ -73,6 +73,9 @@ func (d *Key) Release() {
 // State returns the key with its pending writes. Its elements are those of the last Show.
 func (d *Key) State() *object.KeyState { return &d.view[0] }
 
+// Unchanged reports whether the draft shows the key as it was loaded.
+func (d *Key) Unchanged() bool { return !d.written && !d.cleared }
+
 // Loaded returns how many stored elements the draft holds, and the length of their names and values.
 func (d *Key) Loaded() (n, bytes int) {
 	if d.collection == nil {
