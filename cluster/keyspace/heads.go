@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"errors"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -25,39 +26,68 @@ func (s *scan) exactState(slot uint64) (st state, exact bool) {
 }
 
 // readHeads lists slots from their heads, up to the first slot that needs its rows.
-func (r *run) readHeads(heads object.Scanner) error {
+//
+// A seek costs as much as several heads. So one scan continues from slot to slot, until it meets a head of another database or a skipped slot.
+func (r *run) readHeads(heads object.Scanner) (err error) {
 	h := &r.heads
-	for add := h.add; r.goesOn() && r.mayHaveHeads(r.slot()); r.leaveSlot() {
-		want, exact := r.exactState(r.slot())
-		if !exact {
-			return nil
+	_, end := r.bounds(object.HeadPrefix, r.cursor, r.end-1)
+	end = bytes.Clone(end)
+	var from []byte
+	more, seeks := r.beginHeads(), false
+	add := func(key, row []byte) bool {
+		for more && bytes.Compare(key, h.hi) >= 0 {
+			more, err = r.endHeads()
+			seeks = more && bytes.Compare(key, h.lo) < 0
 		}
-		h.reset(want.keys)
-		lo, hi := r.bounds(object.HeadPrefix, cursorAt(r.slot()), r.slot())
-		err := errors.Join(heads.Scan(lo, hi, add), h.err)
-		if err != nil || h.found != want {
-			return err
+		return more && !seeks && h.add(key, row)
+	}
+	for more {
+		from, seeks = append(from[:0], h.lo...), false
+		if failed := heads.Scan(from, end, add); failed != nil {
+			return failed
 		}
-		for _, head := range h.all {
-			if head.KeyHash < r.cursor&keyHashMask {
-				continue
-			}
-			more, err := r.visit(head.RowKey, head.key, head.row)
-			if !more {
-				return err
+		if more && !seeks {
+			more, err = r.endHeads()
+		}
+	}
+	return err
+}
+
+// beginHeads prepares for the heads of the cursor's slot. It returns false if the run has ended, or the slot needs its rows.
+func (r *run) beginHeads() bool {
+	if !r.goesOn() || !r.mayHaveHeads(r.slot()) {
+		return false
+	}
+	want, exact := r.exactState(r.slot())
+	lo, hi := r.bounds(object.HeadPrefix, cursorAt(r.slot()), r.slot())
+	r.heads = slotHeads{all: r.heads.all[:0], bytes: r.heads.bytes[:0], lo: lo, hi: hi, want: want}
+	return exact
+}
+
+// endHeads lists a slot if its heads are complete, and begins the next slot. It reports whether more heads are wanted.
+func (r *run) endHeads() (more bool, err error) {
+	h := &r.heads
+	if h.err != nil || h.found != h.want {
+		return false, h.err
+	}
+	for i := range h.all {
+		if head := &h.all[i]; head.KeyHash >= r.cursor&keyHashMask {
+			if more, err = r.visit(head.RowKey, head.key, head.row); !more {
+				return false, err
 			}
 		}
 	}
-	return nil
+	r.leaveSlot()
+	return r.beginHeads(), nil
 }
 
 // slotHeads collects the heads of one slot.
 type slotHeads struct {
-	all   []head
-	bytes []byte
-	found state
-	most  int64 // a flushed database may have far more heads than keys
-	err   error
+	all         []head
+	bytes       []byte
+	lo, hi      []byte // the range of their engine keys
+	found, want state
+	err         error
 }
 
 // head is a head with the engine key of its key row.
@@ -65,8 +95,6 @@ type head struct {
 	object.RowKey
 	key, row []byte
 }
-
-func (h *slotHeads) reset(most int64) { *h = slotHeads{all: h.all[:0], bytes: h.bytes[:0], most: most} }
 
 // add copies a head, and reports whether the scan goes on. The store does not check the checksums of side rows.
 func (h *slotHeads) add(key, row []byte) bool {
@@ -79,5 +107,5 @@ func (h *slotHeads) add(key, row []byte) bool {
 	h.all, h.err = append(h.all, head{rk, key, row}), errors.Join(err, object.CheckRow(row))
 	h.found.keys++
 	h.found.digest += rk.KeyHash
-	return h.err == nil && h.found.keys <= h.most
+	return h.err == nil && h.found.keys <= h.want.keys // a flushed database may have far more heads than keys
 }

@@ -134,3 +134,22 @@ func TestListingReadsNoLongStrings(t *testing.T) {
 	n.wantListed("after a flush", 1, 1, 7, 1000)
 	n.wantListed("after a flush", 0, 1, 7, 1000)
 }
+
+func TestListingPassesHeadsOfOtherDatabases(t *testing.T) {
+	const keys = 5 * listedSlots
+	n, setLong := newListedNode(t, openStore(t)), "set %s "+strings.Repeat("x", 4000)
+	for i := range keys {
+		for db := range 2 {
+			if i%listedSlots%(3+db) != 0 { // a slot has both databases, either, or neither
+				n.write(uint8(db), db*keys+i, true, setLong)
+			}
+		}
+	}
+	for db := range uint8(2) {
+		n.bytesRead = 0
+		if n.wantListed("in one page", db, 1000); n.bytesRead > 100*keys {
+			t.Errorf("database %d took %d bytes", db, n.bytesRead)
+		}
+		n.wantListed("in short pages", db, 1, 7)
+	}
+}
