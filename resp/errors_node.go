@@ -28,6 +28,9 @@ const ErrTierBacklog Error = "MISCONF The storage tier is unreachable, and too m
 // ErrOutboxFull refuses the writes that the change feed covers, while their events cannot be delivered.
 const ErrOutboxFull Error = "MISCONF The outbox of the change feed is full, so writes that the feed covers are refused. Run rondo status for the cause, or raise outbox.max-bytes."
 
+// ErrManyEvents refuses a write whose record would be too large.
+const ErrManyEvents Error = "ERR The events of this write exceed the change feed's limit of 32 MB. Split the script or transaction."
+
 // ErrStoreFailed is the reply of a store that has stopped after a failed write.
 const ErrStoreFailed Error = "MISCONF The store has stopped after a failed write. The node acknowledges no writes until you restart it. See the node's log for the cause."
 

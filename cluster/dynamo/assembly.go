@@ -109,9 +109,9 @@ func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool
 
 // Events returns the feed's events of the last evaluation.
 func (a *Assembly) Events() ([]outbox.Event, error) {
-	events := eval.Events(a.r.Op, a.opts)
-	if events == nil {
-		return nil, nil
+	events, err := eval.Events(a.r, a.opts)
+	if events == nil || err != nil {
+		return nil, err
 	}
 	return outbox.ParseEvents(nil, events.Payload)
 }

@@ -160,6 +160,10 @@ func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	if db, err := strconv.ParseUint(value, 10, 8); row.Name == "feed.db" && err == nil && int(db) != now.FeedDB {
 		return s.ring.checkFeed(uint8(db))
 	}
+	chooses := row.Name == "feed.prefixes" && value != now.FeedPrefixes || row.Name == "feed.events" && value != now.FeedEvents
+	if chooses && now.FeedDB != 0 && !s.ring.reachesAll() {
+		return errors.New("the feed's keys and events can change only while all nodes are reachable")
+	}
 	if row.Name != "keyspaces" || value == now.Keyspaces {
 		return nil
 	}

@@ -66,6 +66,13 @@ func (r *outboxRole) start(ctx context.Context, cfg conf.Config, n *Node) {
 	r.running.Go(func() { r.feed.Run(ctx) })
 }
 
+// drain gives a stopping node a moment to deliver its last events.
+func (r *outboxRole) drain(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainFor/4)
+	defer cancel()
+	r.feed.Drain(ctx)
+}
+
 func (r *outboxRole) close() {
 	if r.cancel != nil {
 		r.cancel()

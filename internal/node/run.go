@@ -129,7 +129,9 @@ const drainFor = 2 * time.Second
 func (n *Node) drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, drainFor)
 	defer cancel()
-	return errors.Join(n.core.Drain(ctx), n.members.Links().Drain(ctx))
+	err := n.core.Drain(ctx)
+	n.outbox.drain(ctx)
+	return errors.Join(err, n.members.Links().Drain(ctx))
 }
 
 // Stop notifies the other nodes, closes the client ports, lets commands under way finish until ctx ends, and makes everything
@@ -153,11 +155,11 @@ func (n *Node) Stop(ctx context.Context) error {
 		n.members.Linger() // the admin port confirms a departure meanwhile
 	}
 	_ = n.server.Shutdown(ctx) // it can only repeat the error of StopClients
-	n.outbox.close()           // while its operations still reach the other nodes
 	if n.members != nil {
 		if err := n.drain(ctx); err != nil {
 			n.log.Warn("some requests of other nodes were not answered", "reason", err)
 		}
+		n.outbox.close() // while its operations still reach the other nodes
 		errs = append(errs, n.members.Close(), n.state.Gossip().Close())
 	}
 	return errors.Join(append(errs, n.release(ctx))...)

@@ -209,6 +209,20 @@ func TestRingValuesOverrideOwnValues(t *testing.T) {
 	want(a, "timeout", "7", "node")
 }
 
+func TestFeedChangesItsKeysOnlyWithAllNodes(t *testing.T) {
+	cfg := conf.Default()
+	cfg.FeedDB = 15
+	s := standalone(cfg)
+	for _, down := range []bool{true, false} {
+		s.ring = &members{down: down}
+		for _, name := range []string{"feed.prefixes", "feed.events"} {
+			if err := s.Set(pairs(name, "x")); (err != nil) != down {
+				t.Errorf("%s while down is %v: %v", name, down, err)
+			}
+		}
+	}
+}
+
 func TestUnsafeKeyspaceChangesAreRefused(t *testing.T) {
 	s := standalone(conf.Default())
 	const levels, siblings = "[{prefix: a, level: ONE}]", "[{prefix: a, conflict: siblings}]"

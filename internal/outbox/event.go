@@ -93,9 +93,23 @@ type Events struct {
 	Payload []byte
 }
 
+// maxEventBytes limits the payload of one write. Each event repeats the name of its key, so a script's events can be far larger than its rows.
+const maxEventBytes = 32 << 20
+
+// ErrManyEvents refuses a write whose events exceed that limit. Nothing was stored.
+var ErrManyEvents = errors.New("outbox: a write has too many events")
+
+// Err returns ErrManyEvents if the payload is incomplete.
+func (e *Events) Err() error {
+	if len(e.Payload) > maxEventBytes {
+		return ErrManyEvents
+	}
+	return nil
+}
+
 // Add adds an event of a key.
 func (e *Events) Add(class Class, name string, key object.KeyRef) {
-	if e.Filter.covers(class, key) {
+	if e.Filter.covers(class, key) && e.Err() == nil {
 		e.Payload = appendEvent(e.Payload, name, key)
 	}
 }

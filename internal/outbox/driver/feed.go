@@ -36,6 +36,13 @@ func (f *Feed) Run(ctx context.Context) {
 	f.run(ctx)
 }
 
+// Drain waits until this node has delivered its events, or ctx ends. Its peers would deliver them only after their patience.
+func (f *Feed) Drain(ctx context.Context) {
+	for f.relay.Section.Stats().Undelivered != 0 && ctx.Err() == nil {
+		_ = sleep.For(ctx, f.ownPause/4)
+	}
+}
+
 // feedHost implements feed.Host.
 type feedHost struct {
 	*Feed

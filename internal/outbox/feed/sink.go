@@ -65,21 +65,19 @@ func (s Sink) Deliver(records []outbox.Record) error {
 
 // appendSome appends the first entries of each stream, and removes the stored entries from streams.
 func (s Sink) appendSome(settings *Settings, streams [][]entry) (failure error) {
-	var requests []*dynamo.Request
+	var requests, trims []*dynamo.Request
 	var numbers []int
-	oldest, level := uint64(max(s.Host.Now().UnixMilli()-settings.KeepMillis, 0)), quorum.Choice{Level: quorum.Quorum}
 	for n, entries := range streams {
-		if len(entries) == 0 {
-			continue
+		if len(entries) > 0 {
+			requests, numbers = append(requests, s.appending(settings, n, entries[:fitting(entries)])), append(numbers, n)
 		}
-		key := object.KeyRef{DB: settings.DB, Name: StreamName(n)}
-		op := &operation{op: command.NewFeedAppend(key, oldest, entries[:fitting(entries)])}
-		r := &dynamo.Request{Op: op, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
-		requests, numbers = append(requests, r), append(numbers, n)
 	}
 	s.Host.Run(requests)
 	for i, n := range numbers {
 		err := requests[i].Err
+		if refusal(err) { // a full disk takes the trim alone, which may be all that can free it
+			trims = append(trims, s.appending(settings, n, nil))
+		}
 		if err == nil {
 			err = requests[i].Op.(*operation).err
 		}
@@ -89,7 +87,21 @@ func (s Sink) appendSome(settings *Settings, streams [][]entry) (failure error) 
 		}
 		streams[n] = streams[n][fitting(streams[n]):]
 	}
+	s.Host.Run(trims)
 	return failure
+}
+
+// appending returns the request that appends entries to stream n, and trims it.
+func (s Sink) appending(settings *Settings, n int, entries []entry) *dynamo.Request {
+	oldest, level := uint64(max(s.Host.Now().UnixMilli()-settings.KeepMillis, 0)), quorum.Choice{Level: quorum.Quorum}
+	key := object.KeyRef{DB: settings.DB, Name: StreamName(n)}
+	op := &operation{op: command.NewFeedAppend(key, oldest, entries)}
+	return &dynamo.Request{Op: op, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
+}
+
+// refusal reports whether an operation has failed although its replicas answer.
+func refusal(err error) bool {
+	return err != nil && !errors.As(err, new(*dynamo.TimeoutError)) && !errors.As(err, new(*quorum.UnavailableError))
 }
 
 // fitting returns how many of the first entries make one append.

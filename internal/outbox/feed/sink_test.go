@@ -203,3 +203,17 @@ func TestConfirmAsksAllReplicasAndThenAQuorum(t *testing.T) {
 		t.Errorf("waits %v after the reads %v", waits, reads)
 	}
 }
+
+func TestFullDiskStillTrims(t *testing.T) {
+	h, trimmed := newHost(), false
+	h.answer = func(r *dynamo.Request, _ string) error {
+		h.stopping = h.pauses > 0
+		if trimmed = trimmed || entriesIn(r) == 0; !trimmed {
+			return dynamo.ErrDiskFull
+		}
+		return nil
+	}
+	if err := (Sink{Host: h}).Deliver([]outbox.Record{setOf(0, "a")}); err != nil {
+		t.Errorf("no trim has freed the disk: %v", err)
+	}
+}

@@ -253,6 +253,13 @@ func (s scene) large() {
 	name := strings.Repeat("n", 2<<20)
 	s.do("SET %[1]s v EX 9000; RENAME %[1]s b", name)
 	s.want(s.entries(), name+" set expire rename_from", "b rename_to")
+	for _, other := range []string{name, "b"} { // in one slot, and in two
+		reply := s.client.Do("EVAL", "redis.call('DEL', KEYS[2]) for i = 1, 20 do redis.call('INCR', KEYS[1]) end", "2", name, other)
+		if !strings.Contains(reply.Text, "limit of 32 MB") {
+			s.Errorf("40 MB of events got the reply %.200q", reply.Text)
+		}
+	}
+	s.want(s.entries())
 }
 
 func (s scene) trimming() {

@@ -140,6 +140,8 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return storeText(err, storeError, resp.ErrTierUnreachable), true
 	case errors.Is(err, outbox.ErrFull):
 		return resp.ErrOutboxFull, true
+	case errors.Is(err, outbox.ErrManyEvents):
+		return resp.ErrManyEvents, true
 	case errors.Is(err, cluster.ErrTooLarge):
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):

@@ -1,6 +1,7 @@
 package eval
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -67,19 +68,18 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 		return object.Stamp{}, err
 	}
 	if changed || reads.Flush != 0 {
-		r.Exec.Record = record(r, en, reads.Flush, stamp)
-	}
-	if err := en.Opts.Outbox.Admit(r.Exec.Record); err != nil {
-		return object.Stamp{}, err
+		if err := makeRecord(r, en, reads.Flush, stamp); err != nil {
+			return object.Stamp{}, err
+		}
 	}
 	return stamp, r.AdmitWrite(reads, !en.Single)
 }
 
-// record returns the record of an evaluated write; nil if no reader of the outbox wants it.
-func record(r *request.Call, en *local.Env, flush object.DBSet, stamp object.Stamp) *wire.Record {
-	events := Events(r.Op, en.Opts)
-	if events == nil {
-		return nil
+// makeRecord sets the record of an evaluated write that has events for the feed. An error refuses the write.
+func makeRecord(r *request.Call, en *local.Env, flush object.DBSet, stamp object.Stamp) error {
+	events, err := Events(r, en.Opts)
+	if events == nil || err != nil {
+		return err
 	}
 	if first := en.Place.FirstSlot; r.Joint {
 		events.AddFlush(flush, 0, object.SlotCount-1)
@@ -89,20 +89,25 @@ func record(r *request.Call, en *local.Env, flush object.DBSet, stamp object.Sta
 	if len(events.Payload) == 0 {
 		return nil
 	}
-	return &wire.Record{Stamp: stamp, Owner: en.Opts.ID, Events: events.Payload}
+	r.Exec.Record = &wire.Record{Stamp: stamp, Owner: en.Opts.ID, Events: events.Payload}
+	return en.Opts.Outbox.Admit(r.Exec.Record)
 }
 
+// eventCopies is how often a node holds the events of a write: encoded, as a row, in the log's batch, in an entry, and in two frames.
+const eventCopies = 6
+
 // Events returns the feed's events of an evaluated write; nil while the feed is off.
-func Events(op request.Op, o *local.Options) *outbox.Events {
+func Events(r *request.Call, o *local.Options) (*outbox.Events, error) {
 	filter := o.Outbox.Filter()
 	if filter == nil || !o.AllHave(wire.FeatureLevel7) {
-		return nil
+		return nil, nil
 	}
 	events := &outbox.Events{Filter: filter}
-	if source := request.NeedsOf(op).Events; source != nil {
+	if source := request.NeedsOf(r.Op).Events; source != nil {
 		source.AddEvents(events)
 	}
-	return events
+	r.Exec.Budget.Take(eventCopies * len(events.Payload))
+	return events, cmp.Or(events.Err(), r.Exec.Budget.Err())
 }
 
 // ApplyOptions gives the node's options to the next evaluation of a request.

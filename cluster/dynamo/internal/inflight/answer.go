@@ -69,7 +69,7 @@ func (ot *Table) Succeed(op *Op, batch uint64) {
 // answerMembers gives the outcome of a batch to each member.
 func (ot *Table) answerMembers(r *request.Call, err error, durable uint64) {
 	_, ofOne := errors.AsType[*request.KeyLevelError](err) // only the member that has caused such an error is to get it
-	ofOne = ofOne || errors.Is(err, outbox.ErrFull)
+	ofOne = ofOne || errors.Is(err, outbox.ErrFull) || errors.Is(err, outbox.ErrManyEvents)
 	if ofOne || errors.Is(err, object.ErrMemory) || errors.Is(err, request.ErrDiskFull) || errors.Is(err, object.ErrUnreachable) {
 		for _, member := range r.Members {
 			member.Unbatched = true
