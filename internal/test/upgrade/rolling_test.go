@@ -240,7 +240,7 @@ func (l *load) checkFlush(ring *harness.Ring) {
 	}
 }
 
-// checkFeed turns the change feed on. It must name each key of the load's ledgers, and have one event for each write through each node.
+// checkFeed turns the change feed on. It must name each of the load's ledgers, and have one event for each write through each node.
 func (l *load) checkFeed(ring *harness.Ring) {
 	const keys = 20
 	ctx, feed := l.t.Context(), connect(l.t, ring.Nodes[0], 15)
@@ -251,9 +251,9 @@ func (l *load) checkFeed(ring *harness.Ring) {
 	}
 	harness.Eventually(l.t, harness.Patience, "the events of the feed", func() error {
 		entries, err := feed.XRange(ctx, "rondo:feed:0", "-", "+").Result()
-		events := make(map[any]int)
+		events := make(map[string]int)
 		for _, e := range entries {
-			events[e.Values["key"]]++
+			events[strings.SplitAfter(fmt.Sprint(e.Values["key"]), "}")[0]]++ // a ledger's keys begin with its hash tag
 		}
 		for i := range keys {
 			n := events[fmt.Sprint("fed:", i)]
