@@ -100,7 +100,7 @@ func (a *action) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	o := a.op
 	a.reply = resp.OK()
 	e := evaluation{action: a, in: in, view: v, m: m, from: len(m.Changes), res: &o.results[a.index]}
-	*e.res = result{stamp: in.Stamp, looked: !o.rec.blind()}
+	*e.res = result{stamp: in.Stamp, looked: !o.rec.blind(), batched: o.pass.batched, fast: o.w.offering}
 	if a.cmd.needsString() && v.Keys[0].UnloadedLen() != 0 { // the checks need the bytes, even if the command does not
 		v.Keys[0].Text()
 		m.ReadMore()

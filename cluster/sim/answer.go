@@ -3,7 +3,7 @@ package sim
 // checkAnswer checks what one command of an operation that succeeded has seen.
 func (w *world) checkAnswer(rec *record, i int) {
 	c, res := &rec.commands[i], &rec.results[i]
-	if !res.looked {
+	if !res.looked || w.plan.keys[c.key].class == classFeed {
 		return
 	}
 	k := &w.plan.keys[c.key]

@@ -19,6 +19,9 @@ func (a *audits) start(w *world) {
 	a.w, a.r = w, w.plan.rng("audits")
 	p := w.plan
 	p.limits.AuditRows, p.limits.AuditBytes = oneOf(a.r, 2, 8, 0), oneOf(a.r, 1, 500, 0)
+	if p.has(featureFeed) { // its streams have hundreds of rows
+		p.limits.AuditRows, p.limits.AuditBytes = 8*p.limits.AuditRows, 0
+	}
 }
 
 func (a *audits) schedule() {

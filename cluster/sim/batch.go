@@ -37,7 +37,9 @@ func (n *node) batchOf(ops []dynamo.Op) (dynamo.Op, int) {
 }
 
 // Needs implements dynamo.Operation.
-func (b *batchOp) Needs() dynamo.Needs { return dynamo.Needs{Guess: b, Discovery: b, Compound: b} }
+func (b *batchOp) Needs() dynamo.Needs {
+	return dynamo.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
+}
 
 // Outcome implements dynamo.Operation.
 func (b *batchOp) Outcome() dynamo.Outcome { return dynamo.Outcome{Batch: true, Members: b.Len()} }

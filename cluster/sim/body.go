@@ -63,6 +63,9 @@ func (o *op) invocations() []product.Invocation {
 
 // Parse implements dynamo.Host.
 func (n *node) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
+	if id, rest := cutUvarint(body); id == sinkID {
+		return n.w.parseSinkOp(slot, rest)
+	}
 	o, after, rest := n.w.openBody(body)
 	var err error
 	switch {

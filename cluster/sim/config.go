@@ -58,6 +58,8 @@ type Config struct {
 	Tier bool
 	// Clocks makes wall clocks wrong by seconds to days, and lets the nodes agree on the time.
 	Clocks bool
+	// Feed turns the change feed on.
+	Feed bool
 	// Upgrade has no effect.
 	//
 	// Deprecated: every run uses today's protocol.
@@ -93,6 +95,9 @@ func (c Config) String() string {
 	}
 	if c.Clocks {
 		text += " -clocks"
+	}
+	if c.Feed {
+		text += " -feed"
 	}
 	if c.Power {
 		text += " -power"

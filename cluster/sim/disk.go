@@ -24,10 +24,11 @@ type disk struct {
 }
 
 type batch struct {
-	part   int
+	part   int // -1: the batch is of a relay
 	number uint64
 	commit object.Commit
-	sync   bool // Ready.Sync
+	sync   bool  // Ready.Sync
+	waiter *task // is woken when the batch is durable; may be nil
 
 	vote      bool           // its step has received a decisive Accept
 	tentative []object.Write // rows that the spy has not seen yet
@@ -137,6 +138,11 @@ func (n *node) synced() {
 			}
 		}
 	}
+	for _, b := range done {
+		if b.waiter != nil {
+			b.waiter.wake(0)
+		}
+	}
 	n.answerWaiting()
 	n.sync()
 }
@@ -180,6 +186,9 @@ func (n *node) describeWrite(wr *object.Write) string {
 	key, hint := wr.Key, ""
 	if object.IsSide(key) {
 		return ""
+	}
+	if key[0] == object.SpaceOutbox && wr.End == nil {
+		return " [" + n.w.describeRecord(key, wr.Row) + "]"
 	}
 	if key[0] == object.SpaceState {
 		return " [mark " + describeRow(false, wr.Row) + "]"

@@ -46,7 +46,7 @@
 //	flush      clients flush the database; the keys of groups, streams, documents, filters and recipes then lie in a second database
 //	scripts    operations name one key and go on to others of its slot, or do not, depending on what they see
 //	tallies    the fields of some hashes count, expire and are deleted
-//	pipelines, workers, stream, document, filter, roster   see their sections
+//	pipelines, workers, stream, document, filter, roster, feed   see their sections
 //	backups    backups are taken one after the other
 //	audits     audits begin, and journals are dropped, at any time
 //	nearest    the cluster has eight or more members, and uses the nearest fallbacks
@@ -102,6 +102,14 @@
 // # Rosters
 //
 // One client fills, reads and empties a collection at QUORUM, element by element and with changing types. Now and then it cuts off each replica in turn.
+//
+// # The change feed
+//
+// With the feature feed, each node has an outbox, and runs the product's relay and sink with small pages. The feed covers some keys and classes, and
+// has up to three real streams, which meet the same faults as other keys. In a few runs the outboxes fill up.
+//
+// Each evaluation of a command or a sweep names its event after itself, so the checks can tell an aborted evaluation from the stored one.
+// Only flushes have their real events. Eviction, retention and changes of the feed's settings are not simulated.
 //
 // # The register
 //
@@ -289,6 +297,12 @@
 //	I71 minority    a minority's wrong clocks do not move the time of a confirmed node, and its guesses move it by the accepted drift at most
 //	I72 confirmed   a node's time counts as confirmed, and so may delete data, only after half of the clocks have reached it
 //	I73 speed       a confirmed time does not stand still
+//	I80 fed         each acknowledged write of a covered key is in the feed, unless as many outboxes were lost as its level has copies
+//	I81 phantom     the feed has no event of a refused write, of a discarded evaluation, or of a key that it does not cover
+//	I82 sequence    without faults, each event appears once, and the events of a key have the order of their writes
+//	I83 early       without faults, an event is delivered only when a majority has its write
+//	I84 drained     all outboxes end empty, and no node leaves with a record
+//	I85 chain       the field prev of each entry of the feed names the entry before it
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, the machine's waits for busy nodes, its

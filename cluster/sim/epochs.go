@@ -20,6 +20,8 @@ type epochs struct {
 	least     int      // the shortest lists so far
 	alone     bool     // there was a ring of one
 	lost      bool     // rows may be lost that only one node had: it is gone, or was removed with them
+
+	lostOutboxes []Time // when nodes were removed with their records
 }
 
 // found makes the first document.
@@ -228,9 +230,11 @@ func (w *world) checkDropped(before, d *ring.Document) {
 		n := w.nodeOf(object.NodeID(m.ID))
 		if n.gone || !n.up || !m.Leaving || n.progress.Empty != before.Epoch {
 			w.lost = w.lost || n.storesAny()
+			n.dropOutbox()
 			continue
 		}
 		w.totals.Checks[checkCleared]++
+		n.checkDrained()
 		if n.storesAny() {
 			w.fail("I20 cleared", -1, "node %d leaves with rows or hints", n.index)
 		}
@@ -321,6 +325,7 @@ func (w *world) checkCleared() {
 			continue
 		}
 		w.totals.Checks[checkCleared]++
+		n.checkDrained()
 		err := n.store.Scan(nil, []byte{object.SpaceHint}, func(key, _ []byte) bool {
 			rk, err := object.ParseRowKey(key)
 			if err != nil {

@@ -40,6 +40,8 @@ func (e *evaluation) judge() {
 		e.judgeFilter()
 	case classDocument:
 		o.json.judge(e)
+	case classFeed: // only the finale reads it, and repeats a read that fails
+		o.w.feed.streams[c.key-o.w.plan.feed.first] = e.reply.Elems
 	case classRoster:
 		runRoster(c, e.res, e.key, e.m)
 	default:

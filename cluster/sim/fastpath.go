@@ -23,7 +23,9 @@ func (n *node) offer(p int, input func(*dynamo.FastPath, *dynamo.Partition) bool
 	if n.w.plan.codec {
 		d.path.CopiedBytes = wire.LongAbove
 	}
+	n.w.offering = true
 	taken := input(&d.path, n.parts[p])
+	n.w.offering = false
 	if taken {
 		n.arm(p)
 		n.watchTransfer(p)

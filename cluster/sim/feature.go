@@ -41,6 +41,7 @@ const (
 	featureStreaks
 	featureClocks
 	featurePipelines
+	featureFeed
 	featureCount
 )
 
@@ -70,6 +71,7 @@ var features = [featureCount]struct {
 	featureNearest:  {name: "nearest", share: 0.07, mildest: ProfileCalm},
 
 	featurePipelines: {name: "pipelines", share: 0.3, mildest: ProfileCalm},
+	featureFeed:      {name: "feed", share: 0.25, mildest: ProfileCalm},
 
 	featureChanges: {name: "changes", share: 0.25, mildest: ProfileStable, fault: 1 << faultChanges},
 	featureLabels:  {name: "labels", share: 0.08, mildest: ProfileStable, fault: 1 << faultChanges},
@@ -120,7 +122,8 @@ func (s featureSet) String() string {
 // forced returns the features that the config turns on.
 func (c Config) forced() featureSet {
 	return featureSet(b2u(c.Spans)<<featureSpans | b2u(c.Mixed)<<featureMixed | b2u(c.Recovery)<<featureRecovery |
-		b2u(c.Power)<<featurePower | b2u(c.Disks)<<featureDisks | b2u(c.Tier)<<featureTier | b2u(c.Clocks)<<featureClocks)
+		b2u(c.Power)<<featurePower | b2u(c.Disks)<<featureDisks | b2u(c.Tier)<<featureTier | b2u(c.Clocks)<<featureClocks |
+		b2u(c.Feed)<<featureFeed)
 }
 
 // drawFeatures draws the profile and the features. A feature that the config forces can make the drawn profile harsher.

@@ -23,6 +23,7 @@ func effectOf(f feature, t *Totals) uint64 {
 		featureRecovery: min(t.Faults[faultDuel], t.once), featureStaged: t.PartitionsMoved, featureBury: min(t.Faults[faultBury], c.RoundsForgot),
 		featureHandBack: t.effects[handBacks], featureRollBack: t.effects[oldDisks], featureParticipants: t.effects[purgesOfParticipants],
 		featureClocks: min(t.effects[erasEntered], t.effects[leadsChecked]), featurePipelines: t.effects[sharedSpans],
+		featureFeed: *t.ofCheck(checkFed),
 	}[f]
 }
 
@@ -48,7 +49,7 @@ func TestFeaturesMeet(t *testing.T) {
 
 // TestForcedFeatures: a flag turns its feature on in every seed, and takes no other feature away.
 func TestForcedFeatures(t *testing.T) {
-	for _, c := range []Config{{Spans: true}, {Mixed: true}, {Recovery: true}, {Power: true}, {Disks: true}, {Tier: true}, {Clocks: true}} {
+	for _, c := range []Config{{Spans: true}, {Mixed: true}, {Recovery: true}, {Power: true}, {Disks: true}, {Tier: true}, {Clocks: true}, {Feed: true}} {
 		name := strings.TrimPrefix(c.String(), " -")
 		for seed := uint64(1); seed <= 50; seed++ {
 			drawn, forced := drawPlanOf(seed, Config{}).featureSet, drawPlanOf(seed, c).featureSet

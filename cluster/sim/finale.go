@@ -42,6 +42,9 @@ func (w *world) heal() {
 	}
 	for _, n := range w.nodes {
 		clear(n.until)
+		if n.outbox != nil {
+			n.outbox.SetMaxBytes(0)
+		}
 		n.slowUntil, n.departs = 0, false // who has not begun to leave stays
 		if !n.gone && w.doc.Member(ring.NodeID(n.id)) != nil {
 			n.stopped = false // it was admitted again while it was leaving
@@ -97,20 +100,16 @@ func (w *world) quiet() string {
 // wait continues once nothing is under way.
 func (f *finale) wait() {
 	w := f.w
+	if why := w.undelivered(); why != "" {
+		f.waitLonger("I84 drained", why)
+		return
+	}
 	if why := w.quiet(); why != "" {
-		if w.now-f.since > maxQuiet {
-			w.fail("I2 equal", -1, "after %d s without faults %s", maxQuiet/second, why)
-			return
-		}
-		w.after(50*millisecond, nil, f.wait)
+		f.waitLonger("I2 equal", why)
 		return
 	}
 	if why := w.settledRing(); why != "" {
-		if w.now-f.since > maxQuiet {
-			w.fail("I21 ends", -1, "after %d s without faults %s", maxQuiet/second, why)
-			return
-		}
-		w.after(50*millisecond, nil, f.wait)
+		f.waitLonger("I21 ends", why)
 		return
 	}
 	if (w.phase == reading || w.phase == leveling) && f.epoch != w.doc.Epoch {
@@ -136,6 +135,7 @@ func (f *finale) wait() {
 	case reading:
 		f.compare()
 		w.checkCleared()
+		w.feed.check()
 		w.checkGroups()
 		for key := range w.plan.keys {
 			if w.violation == nil && w.plan.profile != ProfileChaos {
@@ -161,6 +161,15 @@ func (f *finale) wait() {
 		w.checkGroups()
 		f.checkAllGone()
 	}
+}
+
+// waitLonger looks again soon, or reports that an invariant is broken.
+func (f *finale) waitLonger(invariant, why string) {
+	if f.w.now-f.since > maxQuiet {
+		f.w.fail(invariant, -1, "after %d s without faults %s", maxQuiet/second, why)
+		return
+	}
+	f.w.after(50*millisecond, nil, f.wait)
 }
 
 func (w *world) checkGroups() {

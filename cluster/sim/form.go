@@ -111,6 +111,9 @@ func (flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: object.DBSe
 
 // Eval implements product.Op.
 func (f flushOp) Eval(in *object.Input, _ *object.View, _ *object.Mutation) resp.Value {
+	if l := f.op.w.feed; l != nil {
+		l.flushes[idOf(in.Stamp)] = f.op.rec
+	}
 	for i := range f.op.results {
 		f.op.results[i] = result{stamp: in.Stamp, applied: true}
 	}

@@ -89,7 +89,7 @@ func (n *node) makeParts(d *ring.Document) {
 	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	opts.Sickness, opts.HeldDown = n.sickness.of, n.holdsDown
-	opts.TimeConfirmed = n.clock.Confirmed
+	opts.TimeConfirmed, opts.Outbox = n.clock.Confirmed, n.outbox
 	n.useRegister(&opts)
 	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail
 		opts.PackedHead, opts.StringHead = n.packedHead, n.stringHead
@@ -110,6 +110,7 @@ func (n *node) makeParts(d *ring.Document) {
 		n.works[p] = r.Epoch()
 	}
 	w.adopted(n, d)
+	n.startFeed()
 	for p := range n.parts {
 		if !n.parts[p].Quiet() {
 			n.step(p, func(part *dynamo.Partition) { part.Tick(n.time()) })

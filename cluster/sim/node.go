@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/turn"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // node is one virtual node: the product's core over a store in memory and a clock that may be wrong.
@@ -51,6 +52,7 @@ type node struct {
 	poller      *poller
 	receipts    *receipt.Log
 	trail       *trail.Trail
+	outbox      *outbox.Outbox   // nil in a run without readers
 	lives       map[*node]uint32 // of each peer, as the handshakes of this life have said
 	parts       []*dynamo.Partition
 	stocks      []*stock            // of parts
@@ -148,6 +150,7 @@ func (n *node) start() {
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)
+	n.openOutbox()
 	n.startPart()
 	for _, other := range w.nodes {
 		if n.life > 1 && other != n && other.alive(n) {
@@ -359,6 +362,7 @@ func (n *node) ready(p int) (more bool) {
 
 func (n *node) storeBatch(p int, r *dynamo.Ready) {
 	n.apply(batch{part: p, number: r.Batch, sync: r.Sync}, r)
+	n.outbox.Stored(r.Writes)
 	n.w.journals.stored(n, p, r.Writes)
 	for i := range r.Hints {
 		n.hints += r.Hints[i].Bytes

@@ -37,6 +37,8 @@ type result struct {
 	applied bool         // it changed something
 	swept   object.Stamp // of the tombstone that it wrote for an expired field
 	skipped bool         // the script went past it
+	batched bool         // it ran in a batch
+	fast    bool         // it ran on the fast path
 	looked  bool         // saw holds what it saw
 	saw     seen
 	at      int64    // the expiry that it wrote
@@ -75,7 +77,7 @@ func (o *op) program() *product.Program {
 
 // Needs implements dynamo.Operation. As on a real node, a sweep cannot be forwarded: a Forward does not carry Request.Aside.
 func (o *op) Needs() dynamo.Needs {
-	needs := dynamo.Needs{Forward: o, Recovery: o, Compound: o}
+	needs := dynamo.Needs{Forward: o, Recovery: o, Compound: o, Events: o}
 	if o.rec.commands[0].verb.sweeps() {
 		needs.Forward = nil
 	}

@@ -26,13 +26,14 @@ const (
 	classDocument
 	classFilter
 	classRoster
+	classFeed // a stream of the change feed
 )
 
 // forVisitors reports whether only visitors act on the keys of the class.
 func (c class) forVisitors() bool { return c >= classStream }
 
 func (c class) String() string {
-	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document", "filter", "roster"}[c]
+	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document", "filter", "roster", "feed"}[c]
 }
 
 // fields is how many elements the keys of class hash use.
@@ -54,6 +55,7 @@ type keyPlan struct {
 	db uint8 // see plan.addKey
 
 	receipts bool // its plain SETs and pops leave receipts
+	silent   bool // the change feed does not cover it
 }
 
 func (k *keyPlan) ref() object.KeyRef { return object.KeyRef{DB: k.db, Name: k.name} }
@@ -112,6 +114,7 @@ type plan struct {
 
 	rings         ringPlan
 	register      registerPlan
+	feed          feedPlan
 	failovers     bool // the recipe failover is on
 	onlyFailovers bool // no other fault is on
 	handovers     bool // primaries change, though no node and no message is ever lost
@@ -159,6 +162,7 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawRegister(p.rng("register"))
 	p.addLedgers(p.rng("ledgers"), c.Without)
 	p.addStreaks(p.rng("streaks"))
+	p.drawFeed(p.rng("feed"))
 	p.addRecipeKeys()
 	return p
 }
@@ -179,6 +183,9 @@ func (p *plan) tagKeys() {
 	tags := map[object.Slot][]byte{}
 	for i := range p.keys {
 		k := &p.keys[i]
+		if k.class == classFeed {
+			continue
+		}
 		tag := tags[k.slot]
 		for n := uint64(0); tag == nil || product.Slot(tag) != k.slot; n++ {
 			tag = strconv.AppendUint(tag[:0], n, 32)

@@ -45,7 +45,9 @@ func (p *plan) addRecipeKeys() {
 		}
 	}
 	for i := range p.cacheKeys {
-		p.addKey(text("cache", i))
+		k := text("cache", i)
+		k.silent = true // the write-back of a confirming read can outlast the short grace of a run, and then revives the key
+		p.addKey(k)
 	}
 }
 

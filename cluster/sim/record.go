@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/outbox"
 )
 
 // outcome is what a client knows of an operation.
@@ -40,6 +41,7 @@ type record struct {
 	invoked  Time
 	finished Time
 	timeout  Time
+	replicas int  // the length of the shortest list, at its beginning or its end
 	lead     Time // how far ahead clocks may have been, see leadSince
 	outcome  outcome
 	err      error
@@ -184,7 +186,7 @@ func (h *history) of(key int) (lines []string) {
 func (w *world) invoke(client int, n *node, commands []command, levels [2]quorum.Choice, multi bool, timeout Time) *record {
 	rec := &record{
 		id: uint32(len(w.records)), client: client, node: n.index, commands: commands, multi: multi, levels: levels,
-		invoked: w.now, timeout: timeout, stamps: make([][]object.Stamp, len(commands)),
+		invoked: w.now, timeout: timeout, replicas: w.fewest(), stamps: make([][]object.Stamp, len(commands)),
 		written: make([]object.Stamp, len(commands)), knew: make([]object.Stamp, len(commands)), texts: make([][]string, len(commands)), ends: make([][]int64, len(commands)), gone: make([][]uint64, len(commands)),
 	}
 	rec.transacts = (rec.id%5 == 0) == w.plan.has(featurePlain)
@@ -289,6 +291,7 @@ func (w *world) conclude(rec *record, err error, results []result) {
 		err = errBroken
 	}
 	rec.finished, rec.lead, rec.err, rec.results = w.now, w.leadSince(rec.invoked), err, results
+	rec.replicas = min(rec.replicas, w.fewest())
 	if rec.spans {
 		rec.outcome = w.spanOutcome(rec, err)
 	} else {
@@ -357,7 +360,7 @@ func (w *world) outcomeOf(rec *record, err error) outcome {
 		return refused
 	case rec.leftToPrimary(err), w.disks != nil && (errors.Is(err, dynamo.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
 		return refused
-	case w.tier != nil && errors.Is(err, object.ErrUnreachable):
+	case w.tier != nil && errors.Is(err, object.ErrUnreachable), w.plan.feed.maxBytes > 0 && errors.Is(err, outbox.ErrFull):
 		return refused
 	case errors.Is(err, errBroken), errors.As(err, &timeout), errors.As(err, &remote):
 		return unknown

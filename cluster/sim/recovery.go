@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -47,7 +46,8 @@ func (p recoveryPeers) Run(r dynamo.Request) error {
 }
 
 func (p recoveryPeers) Ask(id object.NodeID, question []byte, timeout Time) ([]byte, error) {
-	answer, err := p.exchange(p.call.node.w.nodeOf(id), question, timeout)
+	peer := p.call.node.w.nodeOf(id)
+	answer, err := p.call.task.ask(peer, timeout, func() ([]byte, error) { return recovery.Answer(peer.receipts, peer.trail, question) })
 	p.trace("question", answer, err)
 	return answer, err
 }
@@ -57,30 +57,6 @@ func (p recoveryPeers) trace(step string, answer []byte, err error) {
 	n.w.trace.line(n.w.now, n.index, onRecover, [3]uint64{uint64(id), uint64(len(answer)), b2u(err == nil)}, func() string {
 		return fmt.Sprintf("#%d %s: %v %x", id, step, err, answer)
 	})
-}
-
-var errNoAnswer = errors.New("sim: a node has not answered")
-
-// exchange asks a node for a receipt. The question and its answer take time, and may be lost.
-func (p recoveryPeers) exchange(peer *node, question []byte, timeout Time) ([]byte, error) {
-	n, w := p.call.node, p.call.node.w
-	if peer == n {
-		return recovery.Answer(n.receipts, n.trail, question)
-	}
-	clock, delay := n.Now(), w.plan.netMin+w.questions.around(w.plan.netMean)
-	p.Sleep(delay)
-	lost := w.phase == chaos && (w.link(n, peer).cuts+w.link(peer, n).cuts > 0 || w.questions.chance(w.loss()))
-	if lost || !peer.up || peer.pausedUntil > w.now {
-		p.Sleep(max(timeout-delay, 0))
-		return nil, errNoAnswer
-	}
-	var answer []byte
-	err := peer.Observe(clock)
-	if err == nil {
-		answer, err = recovery.Answer(peer.receipts, peer.trail, question)
-	}
-	p.Sleep(delay)
-	return answer, err
 }
 
 // The operations that a recovery runs. They wrap the Repeat and the Renewal of server/command.
@@ -137,7 +113,7 @@ func (o *coverOp) prepare() {
 }
 
 // Needs implements dynamo.Operation.
-func (o *coverOp) Needs() dynamo.Needs { return dynamo.Needs{Forward: o, Recovery: o} }
+func (o *coverOp) Needs() dynamo.Needs { return dynamo.Needs{Forward: o, Recovery: o, Events: o} }
 
 // WantsReceipt implements dynamo.Recoverable.
 func (o *coverOp) WantsReceipt() bool { return !o.Pops() }

@@ -80,6 +80,8 @@ func (s speller) get(c *command) []product.Invocation {
 		return s.call("zcard")
 	case class == classStream:
 		return s.onStream(c)
+	case class == classFeed:
+		return s.call("xrange", "-", "+")
 	case class == classFilter:
 		return s.onFilter(c)
 	case class == classDocument:

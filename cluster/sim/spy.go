@@ -42,7 +42,7 @@ func (s *spy) start() {
 func (s *spy) look(w *world, n *node, writes []object.Write) {
 	for i := range writes {
 		wr := &writes[i]
-		if wr.Row == nil || wr.Key[0] == object.SpaceState || object.IsSide(wr.Key) {
+		if wr.Row == nil || wr.Key[0] == object.SpaceState || wr.Key[0] == object.SpaceOutbox || object.IsSide(wr.Key) {
 			continue
 		}
 		at := wr.Key
@@ -131,7 +131,9 @@ func (s *spy) lookAt(w *world, key int, sub, row []byte) error {
 				s.is(w, name, hashOf(e.Value, e.Replaced, b2u(e.Tombstone)))
 			}
 			s.stamp(w, e.Stamp)
-			w.stream.stored(sub, &e)
+			if key == w.stream.key {
+				w.stream.stored(sub, &e)
+			}
 			return nil
 		}
 		if e.Key != nil {

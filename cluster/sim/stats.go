@@ -64,6 +64,11 @@ const (
 	checkCommand
 	checkForward
 	checkPipeline
+	checkFed
+	checkPhantom
+	checkFeedOrder
+	checkEarly
+	checkDrained
 	checks = iota
 )
 
@@ -72,6 +77,7 @@ var checkNames = [checks]string{
 	"I10 undecided", "I11 weak", "I12 answers", "I12 in time", "I13 frozen", "I14 expiry", "real values", "I15 place", "digests", "I16 primary", "I17 home", "I18 epochs", "I19 stages", "I20 cleared", "I22 life", "I23 counts", "I24 fields", "I25 index", "I26 queue", "I27 ranks", "I28 turns", "I29 forgets", "I30 level", "I31 rollback",
 	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals", "I40 backup",
 	"I60 document", "I61 filter", "I64 type", "I65 command", "I66 forward", "I67 pipeline",
+	"I80 fed", "I81 phantom", "I82 sequence", "I83 early", "I84 drained",
 }
 
 // The effects of features that no other total shows.
@@ -91,6 +97,8 @@ const (
 	leadsChecked
 	sharedSpans
 	fastAnswers
+	repeatedEvents
+	excusedEvents
 	effects
 )
 
@@ -99,6 +107,7 @@ var effectNames = [effects]string{
 	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun", "eras entered", "leads checked",
 	"shared stages over several slots",
 	"answers of the fast path",
+	"repeated events", "events lost with a majority of outboxes",
 }
 
 type verbTotals = struct {
@@ -136,7 +145,8 @@ type Totals struct {
 	audits     uint64                    // checks of I44
 	features   [featureCount]uint64      // runs that have each
 	effects    [effects]uint64
-	once       uint64 // checks of I42 on writes that were evaluated more than once
+	fed        [writeKinds]uint64 // checks of I80
+	once       uint64             // checks of I42 on writes that were evaluated more than once
 
 	RingTotals
 
@@ -205,6 +215,7 @@ func (t *Totals) Add(o *Totals) {
 	t.audits += o.audits
 	addAll(t.features[:], o.features[:])
 	addAll(t.effects[:], o.effects[:])
+	addAll(t.fed[:], o.fed[:])
 	t.Doubts += o.Doubts
 	t.Ambushes += o.Ambushes
 	t.RingTotals.add(&o.RingTotals)
@@ -286,6 +297,10 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	p.text("features     ")
 	for f, n := range t.features {
 		p.text(" %v %d,", feature(f), n)
+	}
+	p.text("\nfeed         ")
+	for k, n := range t.fed {
+		p.text(" %v %d,", writeKind(k), n)
 	}
 	p.text("\neffects      ")
 	for e, n := range t.effects {

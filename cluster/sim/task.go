@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"runtime/debug"
@@ -76,6 +77,30 @@ func (t *task) alarm(at Time) (wake func()) {
 	}
 	n.w.after(max(n.virtual(at)-n.w.now, microsecond), n, wake)
 	return wake
+}
+
+var errNoAnswer = errors.New("sim: a node has not answered")
+
+// ask runs the handler of a question at a node. The question and its answer take time, and may be lost.
+func (t *task) ask(peer *node, timeout Time, handler func() ([]byte, error)) ([]byte, error) {
+	n, w := t.node, t.node.w
+	if peer == n {
+		return handler()
+	}
+	clock, delay := n.Now(), w.plan.netMin+w.questions.around(w.plan.netMean)
+	t.Sleep(delay)
+	lost := w.phase == chaos && (w.link(n, peer).cuts+w.link(peer, n).cuts > 0 || w.questions.chance(w.loss()))
+	if lost || !peer.up || peer.pausedUntil > w.now {
+		t.Sleep(max(timeout-delay, 0))
+		return nil, errNoAnswer
+	}
+	var answer []byte
+	err := peer.Observe(clock)
+	if err == nil {
+		answer, err = handler()
+	}
+	t.Sleep(delay)
+	return answer, err
 }
 
 // killTasks unwinds all tasks, and returns them.

@@ -67,10 +67,11 @@ const (
 	onStep
 	onStepped
 	onRecover
+	onRelay
 )
 
 func (h happening) String() string {
-	return [...]string{"", "send", "lost", "deliver", "tick", "apply", "refuse", "sync", "crash", "start", "fault", "view", "invoke", "answer", "phase", "decide", "save", "adopt", "move", "role", "order", "outcome", "step", "stepped", "recover"}[h]
+	return [...]string{"", "send", "lost", "deliver", "tick", "apply", "refuse", "sync", "crash", "start", "fault", "view", "invoke", "answer", "phase", "decide", "save", "adopt", "move", "role", "order", "outcome", "step", "stepped", "recover", "relay"}[h]
 }
 
 // line adds a line. words are hashed; text, if not nil, says the same to people, and is called only when somebody reads.

@@ -106,7 +106,7 @@ func (n *node) noteProgress() {
 		return
 	}
 	pr := epoch.Progress{Epoch: d.Epoch, Copied: n.progress.Copied, Empty: n.progress.Empty}
-	owned, copied, empty := false, d.Stage == ring.Copying, true
+	owned, copied, empty := false, d.Stage == ring.Copying, n.outbox.Empty()
 	r := n.w.ringOf(d)
 	for p, part := range n.parts {
 		s := part.Transfer()

@@ -27,6 +27,7 @@ type world struct {
 	disks  *diskFaults  // nil unless the plan has them
 	tier   *tierFaults  // likewise
 	clocks *clockFaults // likewise
+	feed   *feedLog     // likewise
 
 	plan   *plan
 	ring   *ring.Ring // of the newest document
@@ -46,8 +47,9 @@ type world struct {
 	ahead   Time   // by how much all wall clocks were moved on at the end
 	network rng
 
-	questions rng // the delays and losses of questions for receipts
-	offers    rng // see node.offer
+	questions rng  // the delays and losses of questions for receipts
+	offers    rng  // see node.offer
+	offering  bool // the fast path is running
 
 	holdsUntil Time // a node is held down by others, see hold
 	disk       rng
@@ -123,6 +125,7 @@ func newWorld(seed uint64, c Config) *world {
 	if p.has(featureTier) {
 		w.tier = &tierFaults{w: w, r: p.rng("tier")}
 	}
+	w.feed = w.newFeedLog()
 	for f := range featureCount {
 		w.totals.features[f] = b2u(p.has(f))
 	}
@@ -157,6 +160,7 @@ func (w *world) start() {
 		w.after(c.think(), nil, c.next)
 	}
 	w.startWorkers()
+	w.startSetter()
 	w.stream.start(w)
 	for key := range w.plan.keys {
 		w.plan.keys[key].class.startVisitors(w, key)
