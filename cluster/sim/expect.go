@@ -32,7 +32,7 @@ func (e *evaluation) expect(want *object.Mutation) resp.Value {
 	case verbHSetBlind:
 		want.SetElement(0, subOf(c), e.speller.value(c))
 	case verbSweep:
-		new(dynamo.ExpiryOp).Eval(nil, &object.View{Keys: []object.KeyState{*e.key}}, want)
+		new(dynamo.ExpiryOp).Eval(e.in, &object.View{Keys: []object.KeyState{*e.key}}, want)
 	case verbHSweep:
 		runSweep(c, e.res, e.key, want)
 	}

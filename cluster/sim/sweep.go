@@ -66,5 +66,5 @@ func runSweep(c *command, res *result, k *object.KeyState, m *object.Mutation) {
 		res.swept = tombstone.Stamp
 	}
 	op := dynamo.ExpiryOp{Fields: [][]byte{sub}}
-	op.Eval(nil, &object.View{Keys: []object.KeyState{*k}}, m)
+	op.Eval(&object.Input{Stamp: res.stamp}, &object.View{Keys: []object.KeyState{*k}}, m)
 }
