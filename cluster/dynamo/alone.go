@@ -61,6 +61,9 @@ func (dp *dispatcher) runAlone(r *request.Call, reads *object.ReadSet) {
 		}
 		r.Steps.Out, _ = dp.StoreChange(&c, r.Steps.Out[:0], nil)
 		storedHere(r, dp.Env)
+		if !dp.Alone && len(reads.Keys) > 0 && dp.Opts.Outbox.FeedDB().Has(reads.Keys[0].DB) && txn.NeedsSync(r, dp.Opts) {
+			dp.Out.Ready.Sync = true // another node will delete the records of these entries
+		}
 	}
 	dp.ops.Answer(r, nil, dp.Out.Applied)
 }
