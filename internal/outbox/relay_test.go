@@ -30,10 +30,10 @@ type testNode struct {
 	now   int64
 	peer  *testNode // the only node that answers; may be nil
 
-	beforeSkim           func() // runs once
-	applyErr, deliverErr error
-	noQuorum             []int64 // the records that Confirm leaves waiting
-	confirmed, delivered []int64
+	beforeSkim, afterSkim func() // each runs once
+	applyErr, deliverErr  error
+	noQuorum              []int64 // the records that Confirm leaves waiting
+	confirmed, delivered  []int64
 }
 
 func newTestNode(t *testing.T, id object.NodeID) *testNode {
@@ -75,6 +75,10 @@ func (n *testNode) Skim(lo, hi []byte, fn func(key, row []byte, size int) bool) 
 	if before := n.beforeSkim; before != nil {
 		n.beforeSkim = nil
 		before()
+	}
+	if after := n.afterSkim; after != nil {
+		n.afterSkim = nil
+		defer after()
 	}
 	return n.Scan(lo, hi, func(key, row []byte) bool {
 		if _, _, id := ParseKey(key); id.HLC.UnixMilli()%2 == 1 {
@@ -244,6 +248,20 @@ func TestScanIsRepeatedForAnEarlierRecord(t *testing.T) {
 	a.store(nodeA, 1)
 	a.wantDelivery(1)
 	a.wantStored()
+}
+
+func TestHeldFlushFollowsTheEarlierTransaction(t *testing.T) {
+	a, flush := newTestNode(t, nodeA), IDOf(recordAt(nodeA, 5))
+	a.box.Feed.Hold(flush)
+	a.store(nodeA, 1, 5)
+	a.wantDelivery(1)
+	a.store(nodeA, 2)
+	a.afterSkim = func() {
+		a.store(nodeA, 3)
+		a.box.Feed.Release(flush)
+	}
+	a.wantDelivery(2)
+	a.wantDelivery(3, 5)
 }
 
 func TestRecordStoredTwiceIsDeliveredOnce(t *testing.T) {

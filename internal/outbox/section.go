@@ -28,6 +28,7 @@ type Section struct {
 	loaded     bool     // the queues include the records of earlier lives
 	queues     []*queue // one for each owner that this life has seen
 	progress   map[ID]progress
+	held       map[ID]bool        // see Hold
 	doubtUntil object.HLC         // own records up to this stamp are doubtful
 	delivered  [2]map[ID]struct{} // own records: the latest, and those before them
 	count      int64              // of delivered records
@@ -207,12 +208,33 @@ func (s *Section) setProgress(id ID, p progress) {
 	}
 }
 
+// Hold delays an own record until Release, because an earlier write of its keys may not be stored yet. Call it before the record is stored.
+func (s *Section) Hold(id ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.held == nil {
+		s.held = make(map[ID]bool)
+	}
+	s.held[id] = true
+}
+
+// Release ends a Hold.
+func (s *Section) Release(id ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.held, id)
+}
+
 // inspect describes an own record. A record can be stored again after its delivery, because an entry may be applied twice.
 func (s *Section) inspect(id ID) (p progress, delivered bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p = s.progress[id]; p == replicated && id.HLC <= s.doubtUntil {
 		p = doubtful
+	}
+	// After a Release, the page may still lack the earlier record.
+	if s.held[id] || s.held != nil && s.queueLocked(s.self).fresh.first < id.HLC {
+		p = replicating
 	}
 	return p, s.wasDeliveredLocked(id)
 }

@@ -38,6 +38,9 @@ func (en *Env) StoreChange(c *Change, buf []byte, stored func(key int, row []byt
 			stored(i, sendableRow(k, en.Out.Ready.Writes[first:]))
 		}
 	}
+	if c.Flush != 0 {
+		en.Flushes.add(en, c)
+	}
 	for db := range c.Flush.All() {
 		en.PutDatabase(db, c.Stamp)
 	}

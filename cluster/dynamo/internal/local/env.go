@@ -47,6 +47,7 @@ type Env struct {
 	Loaded    LoadPosition
 	Receipts  ReceiptGaps
 	OutOfSync OutOfSync
+	Flushes   HeldFlushes
 	hooks     Hooks
 
 	Audits AuditCounts
