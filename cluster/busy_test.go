@@ -44,8 +44,8 @@ func smallCall(t *testing.T, n *Node, fixed bool) time.Duration {
 	return time.Since(began)
 }
 
-// busyNotices empties an outbox, and counts its notices that the node is busy.
-func busyNotices(sent outbox) (notices int) {
+// busyNotices takes all sent messages, and counts the notices that the node is busy.
+func busyNotices(sent sentMessages) (notices int) {
 	for len(sent) > 0 {
 		if m, ok := (<-sent).(*wire.Notice); ok && m.What == dynamo.NoticeBusy {
 			notices++

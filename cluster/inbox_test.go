@@ -27,10 +27,10 @@ func (s slowKeyStore) Get(dst, key []byte) ([]byte, error) {
 	return s.heldStore.Get(dst, key)
 }
 
-// outbox keeps the messages that a node sends.
-type outbox chan wire.Message
+// sentMessages keeps the messages that a node sends.
+type sentMessages chan wire.Message
 
-func (o outbox) Send(_ object.NodeID, m wire.Message) bool {
+func (o sentMessages) Send(_ object.NodeID, m wire.Message) bool {
 	select {
 	case o <- m:
 	default:
@@ -39,25 +39,25 @@ func (o outbox) Send(_ object.NodeID, m wire.Message) bool {
 }
 
 // amongSilent makes node 1 of a ring of three, in which every node owns every partition and the others never answer.
-func amongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node, outbox) {
+func amongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node, sentMessages) {
 	t.Helper()
 	needVirtualTime(t)
 	return newAmongSilent(t, store, changes...)
 }
 
 // amongSilentInRealTime is for a test that holds a partition's mutex: virtual time stands still while a goroutine waits for a mutex.
-func amongSilentInRealTime(t *testing.T, store Store, changes ...func(*Options)) (*Node, outbox) {
+func amongSilentInRealTime(t *testing.T, store Store, changes ...func(*Options)) (*Node, sentMessages) {
 	t.Helper()
 	return newAmongSilent(t, store, append(changes, func(o *Options) { o.Timeout = time.Minute })...)
 }
 
-func newAmongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node, outbox) {
+func newAmongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node, sentMessages) {
 	t.Helper()
 	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: 512})
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent := make(outbox, 1<<12)
+	sent := make(sentMessages, 1<<12)
 	o := Options{Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent, Alive: func(object.NodeID) bool { return true }}
 	for _, change := range changes {
 		change(&o)
@@ -79,7 +79,7 @@ func peerRead(n *Node, id uint64, partition int, key string) wire.Message {
 }
 
 // expectReplies waits for the replies to some reads, in this order.
-func (o outbox) expectReplies(t *testing.T, ids ...uint64) {
+func (o sentMessages) expectReplies(t *testing.T, ids ...uint64) {
 	t.Helper()
 	for len(ids) > 0 {
 		if m, ok := eventually(t, "a reply", o).(*wire.ReadReply); ok {
@@ -113,7 +113,7 @@ func inBackground(f func()) <-chan struct{} {
 }
 
 // blockedStep begins a read from a peer whose first step blocks, and waits until the link is detached.
-func blockedStep(t *testing.T) (n *Node, sent outbox, release func()) {
+func blockedStep(t *testing.T) (n *Node, sent sentMessages, release func()) {
 	store := slowKeyStore{newHeldStore(), make(chan struct{})}
 	n, sent = amongSilentInRealTime(t, store)
 	n.busy.Receive(n.id, &wire.Notice{Header: wire.Header{Budget: 600_000}}) // so the backlog is not stuck, however slow the machine is
@@ -212,8 +212,8 @@ func TestOthersPassALongStep(t *testing.T) {
 	eventually(t, "the standstill", inBackground(func() { n.ticker.Standstill.Check(n.Time() + 1000*dynamo.Millisecond) }))
 }
 
-func (outbox) AllReadPages() bool { return true }
+func (sentMessages) AllReadPages() bool { return true }
 
-func (outbox) Linked(object.NodeID) bool                        { return true }
-func (outbox) Crowded(object.NodeID) bool                       { return false }
-func (outbox) TakesLong(object.NodeID, int, time.Duration) bool { return true }
+func (sentMessages) Linked(object.NodeID) bool                        { return true }
+func (sentMessages) Crowded(object.NodeID) bool                       { return false }
+func (sentMessages) TakesLong(object.NodeID, int, time.Duration) bool { return true }

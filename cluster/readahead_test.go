@@ -47,14 +47,14 @@ func (s *coldStore) Get(dst, key []byte) ([]byte, error) {
 }
 
 // coldNode makes node 1 of a ring whose other members never answer.
-func coldNode(t *testing.T, members int) (*Node, *coldStore, outbox) {
+func coldNode(t *testing.T, members int) (*Node, *coldStore, sentMessages) {
 	t.Helper()
 	nodes := []ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}
 	r, err := ring.Build(nodes[:members], ring.Options{Replicas: 3, SlotsPerPartition: 512})
 	if err != nil {
 		t.Fatal(err)
 	}
-	store, sent := &coldStore{heldStore: newHeldStore(), release: make(chan struct{})}, make(outbox, 1<<12)
+	store, sent := &coldStore{heldStore: newHeldStore(), release: make(chan struct{})}, make(sentMessages, 1<<12)
 	n, err := NewNode(Options{
 		Store: store, Disk: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent,
 		Alive: func(object.NodeID) bool { return true },
