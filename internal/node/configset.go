@@ -166,6 +166,10 @@ func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	case on && !s.ring.upgraded():
 		return errors.New("the continuous backup needs a release after 0.6 on all nodes: finish the upgrade first")
 	}
+	chooses := row.Name == "feed.prefixes" && value != now.FeedPrefixes || row.Name == "feed.events" && value != now.FeedEvents
+	if chooses && now.FeedDB != 0 && !s.ring.reachesAll() {
+		return errors.New("the feed's keys and events can change only while all nodes are reachable")
+	}
 	if row.Name != "keyspaces" || value == now.Keyspaces {
 		return nil
 	}

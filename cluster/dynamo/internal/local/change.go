@@ -37,6 +37,9 @@ func (en *Env) StoreChange(c *Change, m *wire.Write, buf []byte, stored func(key
 			stored(i, sendableRow(k, en.Out.Ready.Writes[first:]))
 		}
 	}
+	if c.Flush != 0 {
+		en.Flushes.add(en, c)
+	}
 	for db := range c.Flush.All() {
 		en.PutDatabase(db, c.Stamp)
 	}
