@@ -72,7 +72,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 			return object.Stamp{}, err
 		}
 	}
-	return stamp, r.AdmitWrite(reads, !en.Single)
+	return stamp, r.AdmitWrite(reads, !en.Single || en.Opts.Outbox.Archives()) // a record for the archive is like a message
 }
 
 // makeRecord sets the record of an evaluated write that has events for the feed. An error refuses the write.
