@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 )
@@ -21,11 +22,12 @@ type HeldFlushes struct {
 	due timing.Time
 }
 
-func (h *HeldFlushes) add(en *Env, c *Change) {
-	if en.Alone || c.Record == nil || len(c.Record.Events) == 0 || len(h.ids) == maxHeldFlushes {
+// add holds the record of a flush that is about to be stored. r may be nil.
+func (h *HeldFlushes) add(en *Env, r *wire.Record) {
+	if r == nil || len(h.ids) == maxHeldFlushes {
 		return
 	}
-	id := outbox.IDOf(c.Record)
+	id := outbox.IDOf(r)
 	en.Opts.Outbox.Feed.Hold(id)
 	h.ids, h.due = append(h.ids, id), 1 // at once
 	h.Wake(en)

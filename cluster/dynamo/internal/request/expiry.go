@@ -43,14 +43,14 @@ func (o *ExpiryOp) Reads() object.ReadSet {
 
 // Eval implements Op.
 func (o *ExpiryOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
-	k := &v.Keys[0]
+	k, alone := &v.Keys[0], in != nil && in.Alone
 	// A standalone node counts a small hash when it stores it, and drops all its rows if no field is alive. No operation would follow.
-	if left := k.Count(object.SubHashField) - len(o.Fields); in.Alone && !o.wholeKey() && !o.counts && k.Stale() && left <= rows.WalkAlong {
+	if left := k.Count(object.SubHashField) - len(o.Fields); alone && !o.wholeKey() && !o.counts && k.Stale() && left <= rows.WalkAlong {
 		o.counts = true
 		m.ReadMore()
 		return
 	}
-	if o.hash = nil; in.Alone || !o.Continued {
+	if o.hash = nil; alone || !o.Continued {
 		o.hash = k
 	}
 	if len(o.Fields) == 0 && k.ExpiryPassed() {
