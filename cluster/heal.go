@@ -95,8 +95,8 @@ func (h *healer) healHints(span object.Span) (done bool, err error) {
 // healOutbox gives up damaged records. In a cluster, the other replicas deliver their copies.
 func (h *healer) healOutbox(span object.Span) (done bool, err error) {
 	defer lockAll(h.partitions)()
-	if h.outbox != nil {
-		h.outbox.Archive.NoteDamage()
+	if err := h.outbox.BeforeLoss(span); err != nil {
+		return false, err
 	}
 	if err := h.store.Lose(span, nil); err != nil {
 		return false, err

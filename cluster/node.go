@@ -245,6 +245,9 @@ func (n *Node) Identity() (object.NodeID, object.Incarnation) { return n.id, n.v
 // NowMillis returns the node's time in ms since the Unix epoch: what expiries are compared with.
 func (n *Node) NowMillis() int64 { return n.clock.Read().UnixMilli() }
 
+// Now returns the reading of the hybrid clock.
+func (n *Node) Now() object.HLC { return n.clock.Read() }
+
 // Latest returns the latest reading that the node has issued or observed. A clean stop stores it as the ceiling.
 func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 

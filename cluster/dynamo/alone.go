@@ -345,11 +345,15 @@ func (j *Joint) load(reads *object.ReadSet) error {
 
 // flush adds the tombstones of databases to the batches of all partitions.
 func (j *Joint) flush(dbs object.DBSet, stamp object.Stamp, archived *archivedRows) {
+	// The driver flushes the closed partitions too.
+	for slot := 0; j.Flushes == nil && slot < object.SlotCount; slot += j.Partitions[0].en.Place.Ring.SlotsPerPartition() {
+		archived.add(&local.Change{Slot: object.Slot(slot), Flush: dbs, Stamp: stamp})
+	}
 	for i, p := range j.Partitions {
 		if j.Flushes != nil {
 			dbs = j.Flushes[i]
+			archived.add(&local.Change{Slot: p.en.Place.FirstSlot, Flush: dbs, Stamp: stamp})
 		}
-		archived.add(&local.Change{Slot: p.en.Place.FirstSlot, Flush: dbs, Stamp: stamp})
 		for db := range uint8(object.DBCount) {
 			switch {
 			case dbs.Has(db) && j.DropsRows:

@@ -51,7 +51,7 @@ func samples() []sample {
 		Keys: []object.KeyRef{{Name: name}, {DB: 1, Name: []byte("read")}}, Rows: []Row{{Ref: object.KeyRef{Name: name}, Bytes: row}},
 	}
 	recorded := *entry
-	recorded.Record = &Record{Stamp: entry.Stamp, Owner: 7, Events: []byte("\x03set\x00\x01k")}
+	recorded.Record = &Record{Stamp: entry.Stamp, Owner: 7, Events: []byte("\x03set\x00\x01k"), Parts: 2, Cut: entry.Last}
 	return []sample{
 		{"read, compared", &Read{Header: sampleHead, Slot: 5, Compare: true, Keys: []KeyRead{{Ref: object.KeyRef{DB: 15, Name: name}, Digest: 0xc1c2c3c4c5c6c7c8}}}},
 		{"read of elements and of a whole key", &Read{Header: sampleHead, Slot: 5, Hints: true, Keys: []KeyRead{

@@ -111,7 +111,7 @@ func (n *Node) checkFeed(db uint8) error {
 	switch {
 	case !n.reachesAll():
 		return errors.New("the feed can be turned on only while all nodes are reachable")
-	case !n.core.AllHave(wire.FeatureLevel7):
+	case !n.upgraded():
 		return errors.New("the feed needs a release after 0.6 on all nodes: finish the upgrade first")
 	}
 	foreign := false
@@ -160,7 +160,7 @@ func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, fai
 		Reader: reader, State: adminapi.ReaderOff, Records: s.Records, Bytes: s.Bytes, Delivered: s.Delivered,
 		MaxBytes: n.settings.current().OutboxMaxBytes, Full: on && n.core.Outbox().Full(section),
 	}
-	if on && n.core.AllHave(wire.FeatureLevel7) {
+	if on && n.upgraded() {
 		o.State = adminapi.ReaderOn
 	} else if on {
 		o.State = adminapi.ReaderWaiting

@@ -15,8 +15,11 @@ var ErrFull = errors.New("outbox: the change feed is too far behind")
 // Outbox makes no records.
 type Outbox struct {
 	Feed, Archive Section
+	// EndArchive makes it durable that the archive loses the records that it holds. It may be nil, and is set before the node runs.
+	EndArchive func() error
 
 	archives atomic.Bool
+	wanted   atomic.Bool // see SetArchiveWanted
 	skipped  atomic.Bool // see Skipped
 	retired  atomic.Bool // see SetRetired
 	filter   atomic.Pointer[Filter]
@@ -43,6 +46,20 @@ func (o *Outbox) Archives() bool {
 		o.skipped.Store(true)
 	}
 	return o.archives.Load()
+}
+
+// SetArchiveWanted passes on the cluster's setting. Other nodes may archive while this node does not.
+func (o *Outbox) SetArchiveWanted(on bool) { o.wanted.Store(on) }
+
+// NeedsParts reports whether a transaction over several slots must set wire.Record.Parts.
+func (o *Outbox) NeedsParts() bool { return o != nil && (o.wanted.Load() || o.archives.Load()) }
+
+// BeforeLoss is called before the store drops a damaged span of records. After an error, the span must stay.
+func (o *Outbox) BeforeLoss(damaged object.Span) error {
+	if _, some := damaged.Clip(spanOf(Archive)); !some || o == nil || o.EndArchive == nil {
+		return nil
+	}
+	return o.EndArchive()
 }
 
 // Skipped reports whether Archives may have returned false since the start.

@@ -62,6 +62,10 @@ func Span() object.Span {
 	return object.Span{Lo: []byte{object.SpaceOutbox}, Hi: []byte{object.SpaceOutbox + 1}}
 }
 
+func spanOf(r Reader) object.Span {
+	return object.Span{Lo: []byte{object.SpaceOutbox, byte(r)}, Hi: []byte{object.SpaceOutbox, byte(r) + 1}}
+}
+
 // Write returns the write that stores a record for a reader.
 func Write(r Reader, owner object.NodeID, id ID, payload []byte) object.Write {
 	b := appendKey(object.Room(keyLen+object.SealLen+len(payload)), r, owner, id)

@@ -51,8 +51,8 @@ type Relay struct {
 
 // Load counts the records of earlier lives.
 func (r *Relay) Load() error {
-	s := r.Section
-	err := r.Host.Skim([]byte{object.SpaceOutbox, byte(s.reader)}, []byte{object.SpaceOutbox, byte(s.reader) + 1}, func(key, _ []byte, size int) bool {
+	s, all := r.Section, spanOf(r.Section.reader)
+	err := r.Host.Skim(all.Lo, all.Hi, func(key, _ []byte, size int) bool {
 		s.stored(key, size)
 		return true
 	})

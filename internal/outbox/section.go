@@ -21,10 +21,9 @@ const (
 
 // Section describes the records that a node holds for one reader. Its memory does not grow with their number.
 type Section struct {
-	reader  Reader
-	self    object.NodeID
-	bytes   atomic.Int64 // of all queues; written under mu
-	damaged atomic.Bool  // see NoteDamage
+	reader Reader
+	self   object.NodeID
+	bytes  atomic.Int64 // of all queues; written under mu
 
 	mu         sync.Mutex
 	loaded     bool     // the queues include the records of earlier lives
@@ -318,9 +317,3 @@ func (s *Section) discards() (first, last object.HLC) {
 	defer s.mu.Unlock()
 	return s.discarded[0], s.discarded[1]
 }
-
-// NoteDamage says that the store is about to drop damaged records.
-func (s *Section) NoteDamage() { s.damaged.Store(true) }
-
-// TakeDamage reports whether NoteDamage was called since the previous call.
-func (s *Section) TakeDamage() bool { return s.damaged.Swap(false) }

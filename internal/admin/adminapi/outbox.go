@@ -123,7 +123,7 @@ func (j *judgement) archive(having func(func(Outbox) bool) []Member) {
 // leavingOutboxes names the members that own no partitions any more, and stay for their records.
 func (j *judgement) leavingOutboxes() {
 	some := where(j.p.Members, func(m *Member) bool {
-		return m.Leaving && slices.ContainsFunc(m.Outboxes, func(o Outbox) bool { return o.Records > 0 })
+		return m.Leaving && slices.ContainsFunc(m.Outboxes, func(o Outbox) bool { return o.Records > 0 || o.Lags() })
 	})
 	if len(some) > 0 && j.p.Stage == ring.Stable.String() {
 		j.find(Healthy, j.subject(some, "leaves once its outbox is", "leave once their outboxes are")+" empty.", "")

@@ -35,8 +35,8 @@ func (up *upload) beginCheckpoint(core *cluster.Node) (end func()) {
 		return func() {}
 	}
 	c := &up.Checkpoint
-	c.Taken.From, c.PartitionSlots = max(core.Present(), core.Latest()), object.SlotCount/core.Ring().Partitions()
-	return func() { c.Taken.To = max(c.Taken.From, core.Present(), core.Latest()) }
+	c.Taken.From, c.PartitionSlots = core.Now(), object.SlotCount/core.Ring().Partitions()
+	return func() { c.Taken.To = max(c.Taken.From, core.Now()) }
 }
 
 // uploadOf returns the last backup, if it has that name and goes to a repository.

@@ -205,13 +205,20 @@ func (a *Archive) baseFor(at time.Time) (best Base, found bool) {
 			if !at.IsZero() {
 				before = p.To.EraID().At(at.UnixMilli())
 			}
-			if p.Has(before) && before > best.end.Replayed.To {
+			if p.Has(before) && (at.IsZero() || !a.recurred(before)) && before > best.end.Replayed.To {
 				best, found = b, true
 				best.end.Replayed.To = before - 1
 			}
 		}
 	}
 	return best, found
+}
+
+// recurred reports whether a corrected clock has shown the time of a reading again, even if that is not uploaded yet.
+func (a *Archive) recurred(t object.HLC) bool {
+	return time.Until(TimeOf(t)) <= time.Second && slices.ContainsFunc(a.timeline.Eras, func(era archive.Period) bool {
+		return era.From.EraID() > t.EraID() && era.From.UnixMilli() <= t.UnixMilli()
+	})
 }
 
 // outsideError explains why no archive has a time.

@@ -142,7 +142,7 @@ func (r *Repository) prepare(ctx context.Context) error {
 	case err != nil || version == want:
 		return err
 	case version == encryptedVersion:
-		return fmt.Errorf("the repository %s is encrypted: set backup.public-keys on all nodes", r.location)
+		return r.encryptedError()
 	default: // a node without the setting may have made the repository, for a backup that the other nodes refused
 		for _, dir := range []string{backupsDir, filesDir, reportsDir, segmentsDir} {
 			entries, err := r.list(ctx, dir)

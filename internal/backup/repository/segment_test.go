@@ -28,6 +28,9 @@ type archiver struct {
 
 func newArchiver(t *testing.T, r *Repository, ring string) *archiver {
 	a := &archiver{t: t, repo: r, report: archive.NewReport(ring, 1)}
+	if r.location == "memory" {
+		check(t, r.write(t.Context(), versionKey, []byte(`{"version":1}`)))
+	}
 	a.report.Begin(0)
 	a.vouch()
 	return a
@@ -124,6 +127,7 @@ func TestTimeChoosesTheBase(t *testing.T) {
 
 		restored.era, restored.behind = 1, 2*time.Minute
 		restored.vouch()
+		wantRestore(t, r, Query{At: both, Name: "friday"}, "cannot be restored")
 		restored.write("CD")
 		wantRestore(t, r, Query{At: both, Name: "friday"}, "friday:ABC.")
 	})
@@ -234,6 +238,8 @@ func TestEncryptedSegments(t *testing.T) {
 		_, err = Create(ctx, r.location, Options{})
 		wantError(t, err, "was not found")
 		check(t, directoryAt(r.location).Put(ctx, versionKey, 13, strings.NewReader(`{"version":2}`)))
+		_, err = must(Open(ctx, r.location, Options{})).PutSegment(ctx, "a", a.report.Next(), nil)
+		wantError(t, err, "is encrypted")
 
 		a.backUp("monday")
 		a.write("ab")

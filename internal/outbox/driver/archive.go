@@ -90,7 +90,7 @@ func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Arc
 	id, _, _ := store.Identity()
 	a := &Archive{options: o, box: box, resumed: report != nil, ceiling: store.Ceiling(), wake: make(chan struct{}, 1), report: archive.NewReport("", id)}
 	a.setPosition(nil) // without the saved segments, which may be those of an earlier cluster
-	a.report = cmp.Or(report, a.report)
+	a.report, box.EndArchive = cmp.Or(report, a.report), a.end
 	box.SetArchives(a.report.Open || a.ceiling == 0 && o.Location != "") // a new member gets writes before it has the cluster's settings
 	return a, err
 }
@@ -99,6 +99,7 @@ func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Arc
 func (a *Archive) Want(on bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.box.SetArchiveWanted(on)
 	if a.Core != nil && !a.wanted {
 		a.published = a.Now()
 	}
@@ -117,7 +118,7 @@ func (a *Archive) Want(on bool) {
 func (a *Archive) Attach(n Node) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.Node, a.reader, a.ownPause, a.sparePause = n, "archive", uploadPause, 2*time.Second
+	a.Node, a.reader, a.ownPause, a.sparePause = n, "archive", uploadPause, 500*time.Millisecond
 	a.relay = outbox.Relay{
 		Section: &a.box.Archive, Host: archiveHost{n, a},
 		Limits: outbox.Limits{PageRecords: 32_000, PageBytes: 8 << 20, PatienceMillis: patience.Milliseconds()},
@@ -215,15 +216,14 @@ func (a *Archive) advance() (off bool, err error) {
 	_, leaving := a.options.Cluster()
 	applied := a.Core.AppliedBefore() // first, because an entry becomes a record
 	stats := section.Stats()
-	positions, lost := section.Positions(), section.TakeDamage() || a.box.Full(section)
+	positions, full := section.Positions(), a.box.Full(section)
 
 	a.mu.Lock()
 	a.dropping = a.dropping && stats.Oldest != 0
 	a.observeLocked()
 	r, oldest := a.report, cmp.Or(stats.Oldest, archive.Forever)
-	if lost = lost && r.Open; lost {
-		r.Drop(archive.Period{From: min(oldest, r.Until()+1), To: a.Now()})
-		a.dropping, r.Retired = true, false
+	if full {
+		a.dropLocked()
 		a.coverage = cmp.Or(a.coverage, new(repository.Coverage))
 	} else if r.Open && stats.Loaded && applied != 0 {
 		r.Advance(min(applied.Add(-settleMillis), oldest-1))
@@ -238,9 +238,6 @@ func (a *Archive) advance() (off bool, err error) {
 	r.Open = open
 	a.mu.Unlock()
 
-	if lost {
-		a.Log.Error("the outbox is full or damaged, so the continuous backup loses writes: check the repository, and then run rondo admin backup")
-	}
 	if open {
 		return false, nil
 	}
@@ -251,6 +248,32 @@ func (a *Archive) advance() (off bool, err error) {
 	defer a.mu.Unlock()
 	a.stopRecordsLocked()
 	return off, nil
+}
+
+// dropLocked ends an open period before the records that the outbox holds.
+func (a *Archive) dropLocked() {
+	r := a.report
+	if !r.Open {
+		return
+	}
+	r.Drop(archive.Period{From: min(cmp.Or(a.box.Archive.Stats().Oldest, archive.Forever), r.Until()+1), To: a.Now()})
+	a.dropping, r.Open, r.Retired = true, false, false
+	a.Log.Error("the outbox is full or damaged, so the continuous backup loses writes: check the repository, and then run rondo admin backup")
+}
+
+// end implements Outbox.EndArchive.
+func (a *Archive) end() error {
+	a.mu.Lock()
+	attached := a.Core != nil
+	if attached {
+		a.dropLocked()
+	}
+	a.mu.Unlock()
+	if !attached {
+		return errors.New("the continuous backup has not started yet")
+	}
+	_, err := a.save()
+	return err
 }
 
 func (a *Archive) current() *archive.Report {

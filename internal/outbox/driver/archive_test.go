@@ -172,6 +172,22 @@ func TestFullOutboxStopsGrowing(t *testing.T) {
 	u.vouches(later, true)
 }
 
+func TestDamageEndsThePeriodDespiteACrash(t *testing.T) {
+	location := t.TempDir()
+	u := newUploader(t, location)
+	u.work()
+	lost := u.write(u.id)
+	u.must(u.box.BeforeLoss(outbox.Span()))
+	u.open(location)
+	u.Want(true)
+	u.attach()
+	u.work()
+	later := u.write(u.id)
+	u.work()
+	u.vouches(lost, false)
+	u.vouches(later, true)
+}
+
 // linked is a host with one peer.
 type linked struct {
 	Node

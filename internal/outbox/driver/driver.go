@@ -46,7 +46,7 @@ func (n Node) Ask(owner object.NodeID, question []byte) ([]byte, error) {
 }
 
 // Now implements outbox.Host.
-func (n Node) Now() object.HLC { return max(n.Core.Present(), n.Core.Latest()) }
+func (n Node) Now() object.HLC { return n.Core.Now() }
 
 const (
 	// patience is outbox.Limits.PatienceMillis. It outlasts a restart of a link, and the deadline of a usual write.
