@@ -51,9 +51,9 @@ func (o Outbox) Lags() bool {
 }
 
 // Outbox returns the member's sample for a reader; zero if it has sent none.
-func (m *Member) Outbox(reader string) Outbox {
-	if i := slices.IndexFunc(m.Outboxes, func(o Outbox) bool { return o.Reader == reader }); i >= 0 {
-		return m.Outboxes[i]
+func (l *Member) Outbox(reader string) Outbox {
+	if i := slices.IndexFunc(l.Outboxes, func(o Outbox) bool { return o.Reader == reader }); i >= 0 {
+		return l.Outboxes[i]
 	}
 	return Outbox{}
 }
