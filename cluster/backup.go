@@ -170,6 +170,14 @@ func (n *Node) runBarriers(slots []object.Slot) []*Call {
 	return calls
 }
 
+// OldestEntry returns the stamp of the oldest open transaction in the partition of a slot; 0 if none is known.
+func (n *Node) OldestEntry(slot object.Slot) object.HLC {
+	p := n.partitions.of(slot)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.core.OldestEntry()
+}
+
 // AppliedBefore returns a time before which this node has stored all writes that it has stamped or voted for, unless they were aborted.
 // It is 0 while a register is unreadable.
 func (n *Node) AppliedBefore() object.HLC {

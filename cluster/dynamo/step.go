@@ -315,7 +315,6 @@ func (p *Partition) setTimer() {
 	p.dispatch.coord.Syncs.Wake()
 	p.rounds.Wake()
 	p.audit.Wake()
-	p.en.Flushes.Wake(&p.en)
 	p.permission.wake()
 	p.voter.Wake()
 	if p.dispatch.txns.exist() {
@@ -326,7 +325,6 @@ func (p *Partition) setTimer() {
 // Tick does what the time has come for.
 func (p *Partition) Tick(now Time) {
 	p.beginStep()
-	p.en.Flushes.Tick(now, &p.en, p.OldestEntry)
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkTick}, func(op *inflight.Op) bool { return op.Due() <= now })
 	p.en.Out.TickRemovals(now)
 	p.hints.Tick(now)

@@ -136,6 +136,10 @@ func (l *relayLoop) Ask(owner object.NodeID, question []byte) ([]byte, error) {
 // Now implements outbox.Host.
 func (l *relayLoop) Now() object.HLC { return l.node.Now() }
 
+func (l *relayLoop) OldestEntry(slot object.Slot) object.HLC {
+	return l.node.parts[l.node.w.partitionOf(slot)].OldestEntry()
+}
+
 // firstRecord describes the first record in a node's store; "" if there is none.
 func (n *node) firstRecord() (text string) {
 	span := outbox.Span()

@@ -77,14 +77,20 @@ var errEvents = errors.New("outbox: the events of a record are malformed")
 // ParseEvents appends the events of a payload to dst. They point into the payload.
 func ParseEvents(dst []Event, payload []byte) ([]Event, error) {
 	for len(payload) > 0 {
-		r := codec.NewReader(payload, errEvents)
-		e := Event{Name: r.Bytes(), Key: object.KeyRef{DB: r.Uint8(), Name: r.Bytes()}}
-		if r.Err() != nil {
-			return dst, r.Err()
+		e, rest, err := cutEvent(payload)
+		if err != nil {
+			return dst, err
 		}
-		dst, payload = append(dst, e), r.Rest()
+		dst, payload = append(dst, e), rest
 	}
 	return dst, nil
+}
+
+func cutEvent(payload []byte) (e Event, rest []byte, _ error) {
+	r := codec.NewReader(payload, errEvents)
+	e = Event{Name: r.Bytes(), Key: object.KeyRef{DB: r.Uint8(), Name: r.Bytes()}}
+	rest = r.Rest()
+	return e, rest, r.Err()
 }
 
 // Events collects the events of one write that pass a filter.

@@ -20,6 +20,8 @@ type Host interface {
 	// Ask returns the result of Outbox.Answer at another node.
 	Ask(owner object.NodeID, question []byte) ([]byte, error)
 	Now() object.HLC
+	// OldestEntry is that of the dynamo.Partition of a slot.
+	OldestEntry(object.Slot) object.HLC
 }
 
 // Sink is a reader of the outbox. Its methods may block, and may be called by two goroutines at once.
@@ -75,6 +77,7 @@ const (
 // page is some neighbouring records of a queue.
 type page struct {
 	owner     object.NodeID
+	from      ID // where its scan began
 	records   []Record
 	fates     []fate
 	discarded []Record
@@ -86,7 +89,7 @@ func (r *Relay) DeliverOwn() (more bool, err error) {
 	s := r.Section
 	p, err := r.firstPage(s.self)
 	// A transaction is stored later than it is stamped. The page may lack it, and yet have the next write of its key.
-	for err == nil && s.overtaken(s.self) {
+	for err == nil && s.storedBefore(p.from.HLC) {
 		p, err = r.firstPage(s.self)
 	}
 	if err != nil {
@@ -96,7 +99,7 @@ func (r *Relay) DeliverOwn() (more bool, err error) {
 	now := r.Host.Now()
 	for i, record := range p.records {
 		progress, delivered := s.inspect(record.ID)
-		if progress == replicating && now.Sub(record.HLC) < r.Limits.PatienceMillis {
+		if (progress == replicating || r.flushWaits(record)) && now.Sub(record.HLC) < r.Limits.PatienceMillis {
 			break
 		}
 		if p.fates[i] = remove; delivered {
@@ -110,6 +113,21 @@ func (r *Relay) DeliverOwn() (more bool, err error) {
 		return false, err
 	}
 	return r.finish(p)
+}
+
+// flushWaits reports whether a record is the event of a flush that may cover a transaction which the page lacks. A flush takes no locks, so
+// it can be stored before an earlier transaction.
+func (r *Relay) flushWaits(record Record) bool {
+	if r.Section.reader != Feed {
+		return false
+	}
+	first, _, _ := cutEvent(record.Payload) // the sink reports an error
+	slot, _, flush := first.Flushed()
+	if !flush {
+		return false
+	}
+	oldest := r.Host.OldestEntry(slot)
+	return oldest != 0 && oldest < record.HLC || r.Section.storedBefore(record.HLC)
 }
 
 // DeliverOrphans tries to deliver all orphans.
@@ -229,7 +247,7 @@ func (r *Relay) firstPage(owner object.NodeID) (*page, error) {
 
 // scan reads a page. It leaves out long payloads, and those of spare records.
 func (r *Relay) scan(owner object.NodeID, from ID) (*page, error) {
-	p, size := &page{owner: owner, next: ID{HLC: never}}, 0
+	p, size := &page{owner: owner, from: from, next: ID{HLC: never}}, 0
 	if from.HLC == never {
 		return p, nil
 	}

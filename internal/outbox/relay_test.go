@@ -28,6 +28,7 @@ type testNode struct {
 	box   *Outbox
 	relay Relay
 	now   int64
+	open  int64     // the oldest open transaction
 	peer  *testNode // the only node that answers; may be nil
 
 	beforeSkim, afterSkim func() // each runs once
@@ -57,8 +58,15 @@ func (n *testNode) must(err error) {
 	}
 }
 
+// flushAt names the record that is a flush.
+const flushAt = 48
+
 func recordAt(owner object.NodeID, ms int64) *wire.Record {
-	return &wire.Record{Stamp: object.Stamp{HLC: object.HLCOf(ms), Node: owner}, Owner: owner, Events: fmt.Appendf(nil, "events of %d", ms)}
+	events := Events{Filter: &Filter{DB: 1, Classes: ClassGeneric}}
+	if ms == flushAt {
+		events.AddFlush(object.DBSetOf(0), 0, 15)
+	}
+	return &wire.Record{Stamp: object.Stamp{HLC: object.HLCOf(ms), Node: owner}, Owner: owner, Events: fmt.Appendf(events.Payload, "events of %d", ms)}
 }
 
 func (n *testNode) store(owner object.NodeID, times ...int64) {
@@ -104,6 +112,8 @@ func (n *testNode) Ask(owner object.NodeID, question []byte) ([]byte, error) {
 }
 
 func (n *testNode) Now() object.HLC { return object.HLCOf(n.now) }
+
+func (n *testNode) OldestEntry(object.Slot) object.HLC { return object.HLCOf(n.open) }
 
 func (n *testNode) Confirm(records []Record) (waits []bool) {
 	for _, ms := range n.timesOf(records) {
@@ -251,17 +261,17 @@ func TestScanIsRepeatedForAnEarlierRecord(t *testing.T) {
 }
 
 func TestHeldFlushFollowsTheEarlierTransaction(t *testing.T) {
-	a, flush := newTestNode(t, nodeA), IDOf(recordAt(nodeA, 5))
-	a.box.Feed.Hold(flush)
-	a.store(nodeA, 1, 5)
+	a := newTestNode(t, nodeA)
+	a.open = 2
+	a.store(nodeA, 1, flushAt)
 	a.wantDelivery(1)
 	a.store(nodeA, 2)
 	a.afterSkim = func() {
 		a.store(nodeA, 3)
-		a.box.Feed.Release(flush)
+		a.open = 0
 	}
 	a.wantDelivery(2)
-	a.wantDelivery(3, 5)
+	a.wantDelivery(3, flushAt)
 }
 
 func TestRecordStoredTwiceIsDeliveredOnce(t *testing.T) {

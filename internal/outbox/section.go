@@ -29,7 +29,6 @@ type Section struct {
 	loaded     bool     // the queues include the records of earlier lives
 	queues     []*queue // one for each owner that this life has seen
 	progress   map[ID]progress
-	held       map[ID]bool        // see Hold
 	doubtUntil object.HLC         // own records up to this stamp are doubtful
 	delivered  [2]map[ID]struct{} // own records: the latest, and those before them
 	count      int64              // of delivered records
@@ -173,12 +172,11 @@ func (s *Section) beginScan(owner object.NodeID) object.HLC {
 	return q.old.first
 }
 
-// overtaken reports whether a record was stored during a scan, before the stamp at which the scan began.
-func (s *Section) overtaken(owner object.NodeID) bool {
+// storedBefore reports whether an own record before a stamp was stored since the start of the latest scan.
+func (s *Section) storedBefore(stamp object.HLC) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	q := s.queueLocked(owner)
-	return q.fresh.first < q.old.first
+	return s.queueLocked(s.self).fresh.first < stamp
 }
 
 // endScan takes the sums of the scanned records. next is the stamp at which the scan has stopped; never at the end of the queue.
@@ -212,33 +210,12 @@ func (s *Section) setProgress(id ID, p progress) {
 	}
 }
 
-// Hold delays an own record until Release, because an earlier write of its keys may not be stored yet. Call it before the record is stored.
-func (s *Section) Hold(id ID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.held == nil {
-		s.held = make(map[ID]bool)
-	}
-	s.held[id] = true
-}
-
-// Release ends a Hold.
-func (s *Section) Release(id ID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.held, id)
-}
-
 // inspect describes an own record. A record can be stored again after its delivery, because an entry may be applied twice.
 func (s *Section) inspect(id ID) (p progress, delivered bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p = s.progress[id]; p == replicated && id.HLC <= s.doubtUntil {
 		p = doubtful
-	}
-	// After a Release, the page may still lack the earlier record.
-	if s.held[id] || s.held != nil && s.queueLocked(s.self).fresh.first < id.HLC {
-		p = replicating
 	}
 	return p, s.wasDeliveredLocked(id)
 }

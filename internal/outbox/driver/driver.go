@@ -48,6 +48,9 @@ func (n Node) Ask(owner object.NodeID, question []byte) ([]byte, error) {
 // Now implements outbox.Host.
 func (n Node) Now() object.HLC { return n.Core.Now() }
 
+// OldestEntry implements outbox.Host.
+func (n Node) OldestEntry(slot object.Slot) object.HLC { return n.Core.OldestEntry(slot) }
+
 const (
 	// patience is outbox.Limits.PatienceMillis. It outlasts a restart of a link, and the deadline of a usual write.
 	patience = 5 * time.Second

@@ -37,9 +37,6 @@ func (en *Env) StoreChange(c *Change, m *wire.Write, buf []byte, stored func(key
 			stored(i, sendableRow(k, en.Out.Ready.Writes[first:]))
 		}
 	}
-	if c.Flush != 0 && m != nil {
-		en.Flushes.add(en, m.Record)
-	}
 	for db := range c.Flush.All() {
 		en.PutDatabase(db, c.Stamp)
 	}

@@ -47,7 +47,6 @@ type Env struct {
 	Loaded    LoadPosition
 	Receipts  ReceiptGaps
 	OutOfSync OutOfSync
-	Flushes   HeldFlushes
 	hooks     Hooks
 
 	Audits AuditCounts
