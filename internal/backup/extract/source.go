@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/migrate/selection"
+	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/export"
@@ -40,10 +41,14 @@ func (s *source) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed, bool
 	if !selected {
 		return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) { return dst, false, nil }
 	}
+	// A feed describes only its own cluster. Its database may be set in a file, which the backup lacks.
+	omitted := func(k keyspace.Listed) bool {
+		return !s.keys.HasName(string(k.Name)) || stored != 0 && outbox.IsStream(k.Name)
+	}
 	listing := s.backup.core.Keyspace().List(uint8(stored), quorum.Choice{Level: quorum.Quorum}, s.backup.layout.Slot)
 	return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) {
 		keys, more, err := listing.Next(dst)
-		return slices.DeleteFunc(keys, func(k keyspace.Listed) bool { return !s.keys.HasName(string(k.Name)) }), more, final(err)
+		return slices.DeleteFunc(keys, omitted), more, final(err)
 	}
 }
 

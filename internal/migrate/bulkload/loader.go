@@ -12,7 +12,6 @@ import (
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/ledger"
 	"github.com/rondokv/rondo/internal/migrate/selection"
-	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -226,9 +225,6 @@ func (l *Loader) addCode(count *atomic.Int64, source []byte, words ...any) {
 }
 
 func (l *Loader) addKey(r rdb.Record) {
-	if l.target.IsFeed(r.DB) && outbox.IsStream(r.Key) { // the feed in a backup must not replace the target's feed
-		return
-	}
 	if !l.hasDatabase(name{r.DB, r.Key}) {
 		return
 	}
