@@ -12,7 +12,7 @@ func (c Config) FeedPrefixList() []string { return strings.FieldsFunc(c.FeedPref
 
 func endsPrefix(r rune) bool { return strings.ContainsRune(", \t\r\n", r) }
 
-const expectPrefixes = `key prefixes such as session:,order: or ["session:", "{app}:"], without spaces, commas or a final *; in YAML, quote each prefix`
+const expectPrefixes = `key prefixes such as session:,order: or ["session:", "{app}:"]; a prefix cannot contain a space or a comma, or end with *; in YAML, quote each prefix`
 
 // parsePrefixes reads a,b or a YAML list. It refuses a pattern and stray quotes, because the feed would silently lack the intended keys.
 func parsePrefixes(text string) (string, bool) {
@@ -53,7 +53,7 @@ func feedSettings() []Setting {
 		}, {
 			Name: "feed.keep", Group: groupFeed, Runtime: true, Ring: true,
 			Doc: "How long the feed keeps an entry, whether or not it was read.",
-			codec: duration("a duration from 1s to 8760h, such as 24h", span{lo: time.Second, hi: 365 * 24 * time.Hour},
+			codec: duration("a duration from 1s to 365d, such as 24h or 7d", span{lo: time.Second, hi: 365 * 24 * time.Hour},
 				func(c *Config) *time.Duration { return &c.FeedKeep }),
 		}, {
 			Name: "feed.streams", Group: groupFeed, Runtime: true, Ring: true,
