@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,15 +12,29 @@ import (
 	"github.com/rondokv/rondo/internal/backup/repository"
 )
 
-// bindAt adds the flag --at, which sets *at. The zero time stands for the latest restorable time.
+// bindAt adds the flag --at, which sets *at. The zero time stands for the latest restorable time. REQUIRES: cmd has its RunE.
 func bindAt(cmd *cobra.Command, at **time.Time) {
 	const usage = "use the data as it was just before this `time`, such as \"2027-01-02 14:07 UTC\", \"10 minutes ago\" or latest; needs backup.continuous"
+	given := ""
 	cmd.Flags().Func("at", usage, func(text string) (err error) {
-		if *at = new(time.Time); !strings.EqualFold(strings.TrimSpace(text), repository.Latest) {
+		given, *at = strings.TrimSpace(text), new(time.Time)
+		if !slices.Contains([]string{repository.Latest, "now"}, strings.ToLower(given)) {
 			**at, err = moment.Parse(text, time.Now())
+		}
+		if err != nil && !strings.Contains(given, " ") {
+			return fmt.Errorf("%w. Put quotes around a time with spaces", err)
 		}
 		return err
 	})
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		for _, arg := range args { // the rest of a time must not become the name of a backup or a file
+			if _, err := moment.Parse(given+" "+arg, time.Now()); err == nil && given != "" {
+				return fmt.Errorf("%q looks like a part of the time, so add quotes: --at %q", arg, given+" "+arg)
+			}
+		}
+		return run(cmd, args)
+	}
 }
 
 // replayText shows how --at was understood.

@@ -22,6 +22,7 @@ var (
 	unixMillis  = regexp.MustCompile(`^@?(\d{13})$`)
 	agePart     = regexp.MustCompile(`(?i)^(?:(\d+(?:\.\d+)?) ?|an? )(ms|milliseconds?|s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?|w|weeks?)(?:,? (?:and )?|(\d)|$)`)
 	timeOfDay   = regexp.MustCompile(`(?i)(?:^|[ t])(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?(?: ?([ap]m)\b)?`)
+	wholeHour   = regexp.MustCompile(`(?i)((?:^| )\d\d?) ?([ap]m)\b`)
 	dateWord    = regexp.MustCompile(`(?i)^(\d.*|today|yesterday)$`)
 	offset      = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(0?\d|1[0-4])(?::?([0-5]\d))?$`)
 )
@@ -32,14 +33,14 @@ func Parse(text string, now time.Time) (t time.Time, err error) {
 	age, relative := strings.CutSuffix(strings.ToLower(text), " ago")
 	var d time.Duration
 	switch {
-	case relative:
+	case relative, agePart.MatchString(age):
 		d, err = parseAge(age)
 		t = now.Add(-d)
 	case unixSeconds.MatchString(text), unixMillis.MatchString(text):
 		d, err = parseAge(unixMillis.ReplaceAllString(unixSeconds.ReplaceAllString(text, "${1}s"), "${1}ms"))
 		t = time.Unix(0, int64(d))
 	default:
-		t, err = parseCalendar(text, now)
+		t, err = parseCalendar(wholeHour.ReplaceAllString(text, "${1}:00${2}"), now)
 	}
 	if err != nil || t.Unix() <= 0 {
 		return time.Time{}, cmp.Or(err, errForm)
@@ -120,6 +121,13 @@ func parseDate(words []string, now time.Time) (time.Time, bool) {
 	weekday := ""
 	if _, ok := parseAny(words[0], "Mon", "Monday"); ok {
 		weekday, words = words[0], words[1:]
+	}
+	if day, ok := parseAny(strings.Join(words, " "), "Jan 2", "2 Jan", "January 2", "2 January"); ok { // the latest such day
+		year := now.Year()
+		if day.Format("01-02") > now.Format("01-02") {
+			year--
+		}
+		words = append(words, strconv.Itoa(year))
 	}
 	day, ok := parseAny(strings.Join(words, " "), "2006-1-2", "2006/1/2", "Jan 2 2006", "2 Jan 2006", "January 2 2006", "2 January 2006")
 	return day, ok && strings.HasPrefix(strings.ToLower(day.Weekday().String()), weekday)
