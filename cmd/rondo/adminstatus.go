@@ -178,7 +178,7 @@ func outboxText(members []adminapi.Member) (text string) {
 			}
 		}
 		text += fmt.Sprintf("%s: lag %v, largest outbox %s of %s (%s)\n",
-			reader, lag, sizeText(largest.Bytes), sizeText(largest.MaxBytes), adminapi.Count(int(largest.Records), "record", "records"))
+			adminapi.ReaderName(reader), lag, sizeText(largest.Bytes), sizeText(largest.MaxBytes), adminapi.Count(int(largest.Records), "record", "records"))
 	}
 	return text
 }

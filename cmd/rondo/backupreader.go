@@ -59,6 +59,9 @@ func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func
 
 // noMatch is the error for a selection without keys, which is probably misspelt.
 func (r *backupReader) noMatch() error {
+	if r.options.Keys.All() {
+		return errors.New("the backup has no keys at that time, or all its keys have expired")
+	}
 	return fmt.Errorf("no key of the backup matches %s, or all such keys have expired", r.options.Keys)
 }
 

@@ -134,14 +134,14 @@ func archivesText(archives []*repository.Archive) (text string) {
 	for _, a := range archives {
 		for i, p := range a.Ranges() {
 			if i == 0 {
-				text += fmt.Sprintf("\nThe continuous backup of the cluster %s, since the backup %s:\n", a.Bases[0].Cluster, a.Bases[0].Name)
+				text += fmt.Sprintf("\nThe continuous backup of the cluster %s, since the backup %s:\n", a.Bases[0].Cluster, a.Bases[0].Ref())
 			}
 			text += repository.RangeLine(p) + "\n"
 			for _, f := range flushRows(a, p) {
 				text += "flush       " + f.At + "  " + databasesText(f.Databases) + "\n"
 			}
 		}
-		if !a.Growing && time.Since(a.Reported) < time.Hour { // a cluster that has ended needs nothing
+		if a.Live && !a.Growing {
 			text += fmt.Sprintf("\nThe cluster with the id %q needs a backup before its new writes can be restored: run rondo admin backup.\n", a.Ring)
 		}
 	}
@@ -152,10 +152,20 @@ func databasesText(dbs []int) string {
 	switch len(dbs) {
 	case object.DBCount:
 		return "all databases"
+	case 0:
+		return "no database"
 	case 1:
 		return fmt.Sprint("database ", dbs[0])
 	}
-	return "databases " + strings.Trim(fmt.Sprint(dbs), "[]")
+	text := fmt.Sprint("databases ", dbs[0])
+	for _, db := range dbs[1:] {
+		if !slices.Contains(dbs, db-1) {
+			text += fmt.Sprint(", ", db)
+		} else if !slices.Contains(dbs, db+1) {
+			text += fmt.Sprint("-", db)
+		}
+	}
+	return text
 }
 
 func verifiedJSON(v *repository.Verified) map[string]any {

@@ -230,7 +230,12 @@ func (n *Node) openAdmin(cfg conf.Config) {
 	n.api = adminhttp.New(adminhttp.Options{
 		Log: n.log, Store: n.store, State: n.state, Meter: n.meter, Gate: n.gate,
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
-		Backup:      backup.Taking{Program: n.version, Dir: cfg.Dir},
+		Backup: backup.Taking{Program: n.version, Dir: cfg.Dir},
+		BackedUp: func() {
+			if n.serving.Load() != nil {
+				n.outbox.archive.BackedUp()
+			}
+		},
 		BackupRate:  func() int64 { return n.settings.current().TransferRate },
 		BackupTo:    cfg.BackupTo,
 		Storage:     storage,

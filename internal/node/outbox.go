@@ -5,8 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
+	"syscall"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
@@ -99,6 +103,19 @@ func (r *outboxRole) drain(ctx context.Context) {
 	r.feed.Drain(ctx)
 }
 
+// finishFor limits the last uploads of a stopping node.
+const finishFor = 5 * time.Second
+
+// finish is close for a clean stop. A restore deletes the outbox next.
+func (r *outboxRole) finish(ctx context.Context) error {
+	if r.close(); r.cancel == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, finishFor)
+	defer cancel()
+	return r.archive.Finish(ctx)
+}
+
 func (r *outboxRole) close() {
 	if r.cancel != nil {
 		r.cancel()
@@ -147,11 +164,25 @@ func (n *Node) sampleArchive() adminapi.Outbox {
 	if s := n.outbox.archive.Status(); o.State != adminapi.ReaderOff {
 		o.LagMs = max(o.LagMs, n.core.Present().UnixMilli()-s.Until.UnixMilli())
 		o.RangeMissing, o.RangeEnded = s.Baseless, s.Ended
-	}
-	if o.Lags() && n.outbox.archive.Failure() != nil { // its text names the repository, and the status needs no password
-		o.Failure = "an upload has failed: see the node's log"
+		if s.Failure == nil && o.Lags() {
+			s.Failure = n.outbox.archive.Failure()
+		}
+		if s.Failure != nil {
+			o.Failure = uploadProblem(s.Failure, n.settings.current().BackupTo)
+		}
 	}
 	return o
+}
+
+// uploadProblem describes an error without its paths and hosts, because the status needs no password.
+func uploadProblem(err error, location string) string {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno.Error()
+	}
+	if dir := filepath.Clean(location); filepath.IsAbs(dir) && strings.Contains(err.Error(), dir) {
+		return strings.ReplaceAll(err.Error(), dir, "<backup.to>")
+	}
+	return "the reason is in the node's log"
 }
 
 func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, failure error) adminapi.Outbox {

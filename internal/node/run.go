@@ -159,7 +159,11 @@ func (n *Node) Stop(ctx context.Context) error {
 		if err := n.drain(ctx); err != nil {
 			n.log.Warn("some requests of other nodes were not answered", "reason", err)
 		}
-		n.outbox.close() // while its operations still reach the other nodes
+	}
+	if err := n.outbox.finish(ctx); err != nil { // while its operations still reach the other nodes
+		n.log.Warn("the last writes were not uploaded to the continuous backup", "reason", err)
+	}
+	if n.members != nil {
 		errs = append(errs, n.members.Close(), n.state.Gossip().Close())
 	}
 	return errors.Join(append(errs, n.release(ctx))...)

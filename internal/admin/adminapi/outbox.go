@@ -22,6 +22,14 @@ const (
 // ArchiveReader is the reader of the continuous backup.
 const ArchiveReader = "archive"
 
+// ReaderName returns the manual's name of a reader.
+func ReaderName(reader string) string {
+	if reader == ArchiveReader {
+		return "continuous backup"
+	}
+	return reader
+}
+
 // Outbox is a sample of the records that a node holds for one reader.
 type Outbox struct {
 	Reader    string      `json:"reader"` // feed or archive
@@ -32,7 +40,7 @@ type Outbox struct {
 	Full      bool        `json:"full"`
 	LagMs     int64       `json:"lag_ms"`            // the age of the oldest record that this node has yet to deliver
 	Delivered int64       `json:"delivered"`         // records since the node's start
-	Failure   string      `json:"failure,omitempty"` // the latest error of a delivery, while the outbox lags or is full
+	Failure   string      `json:"failure,omitempty"` // the latest error of a delivery, while the outbox lags or is full, or uploads fail
 
 	// Of the archive: new writes cannot be restored until the next backup.
 	RangeMissing bool `json:"range_missing,omitempty"`
@@ -76,10 +84,11 @@ func (j *judgement) outboxes(live []Member, reader string) {
 		return where(live, func(m *Member) bool { return is(m.Outbox(reader)) })
 	}
 	in := func(s ReaderState) []Member { return having(func(o Outbox) bool { return o.State == s }) }
+	name := ReaderName(reader)
 	if len(in(ReaderWaiting)) > 0 { // no fault, because a rolling upgrade waits for a healthy ring
-		j.find(Healthy, "The "+reader+" is turned on, but misses all writes until every member runs a release after 0.6.", "")
+		j.find(Healthy, "The "+name+" is turned on, but misses all writes until every member runs a release after 0.6.", "")
 	} else if off := in(ReaderOff); len(off) > 0 && len(in(ReaderOn)) > 0 {
-		j.find(Degraded, j.subject(off, "has", "have")+" the "+reader+" turned off, so it misses writes.", "Turn the "+reader+" on with CONFIG SET, which reaches all nodes.")
+		j.find(Degraded, j.subject(off, "has", "have")+" the "+name+" turned off, so it misses writes.", "Turn the "+name+" on with CONFIG SET, which reaches all nodes.")
 	}
 	if reader == ArchiveReader {
 		j.archive(having)
@@ -105,7 +114,7 @@ func (j *judgement) lagText(some []Member, reader string) string {
 	for i := range some {
 		lag = max(lag, some[i].Outbox(reader).Lag())
 	}
-	return fmt.Sprintf("The %s is %v behind on %s.", reader, lag.Round(time.Second), j.names(some))
+	return fmt.Sprintf("The %s is %v behind on %s.", ReaderName(reader), lag.Round(time.Second), j.names(some))
 }
 
 // archive describes the continuous backup. It changes no verdict: clients are served, and the remedy may be a rolling restart.
@@ -113,7 +122,10 @@ func (j *judgement) archive(having func(func(Outbox) bool) []Member) {
 	if len(having(func(o Outbox) bool { return o.RangeEnded })) > 0 {
 		j.find(Healthy, "The restorable range has ended, so new writes cannot be restored. Begin a new range with rondo admin backup.", "")
 	} else if len(having(func(o Outbox) bool { return o.RangeMissing })) > 0 {
-		j.find(Healthy, "The continuous backup lacks its first backup, so no time can be restored. Run rondo admin backup.", "")
+		j.find(Healthy, "The continuous backup lacks its first backup of this cluster, so new writes cannot be restored. Run rondo admin backup.", "")
+	}
+	if some := having(func(o Outbox) bool { return o.Failure != "" }); len(some) > 0 {
+		j.find(Healthy, j.subject(some, "fails", "fail")+" to upload the continuous backup: "+some[0].Outbox(ArchiveReader).Failure+".", "")
 	}
 	if some := having(Outbox.Lags); len(some) > 0 {
 		j.find(Healthy, j.lagText(some, ArchiveReader)+" Check the repository of backup.to, and the nodes' logs.", "")

@@ -74,8 +74,10 @@ func (c caller) check(p privilege) error {
 		return nil
 	case c.err != nil:
 		return c.explain(p.refusal)
-	case c.user.NoPassword() && (!c.local || p.allData && !c.open):
+	case c.user.NoPassword() && !c.local:
 		return errors.New(p.refusal)
+	case c.user.NoPassword() && p.allData && !c.open:
+		return errors.New(p.refusal + ". If no administrator has a password yet, create a user: redis-cli ACL SETUSER admin on '>PASSWORD' '~*' +@all")
 	}
 	for _, command := range p.commands {
 		allowed := c.user.Authorize(command)

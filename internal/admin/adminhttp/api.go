@@ -35,6 +35,7 @@ type Options struct {
 	Replicas           int                // the setting replicas
 	MemoryLimit        int64              // the setting memory.limit
 	Backup             backup.Taking      // the settings of every backup; the API sets Name, Rate and Progress
+	BackedUp           func()             // is called when a backup in a repository has finished; it may be nil, and must not block
 	BackupRate         func() int64       // the current transfer.rate
 	BackupTo           string             // the setting backup.to
 	Storage            repository.Options // how this node reaches S3

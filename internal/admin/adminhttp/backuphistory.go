@@ -95,6 +95,9 @@ func (api *API) noteFinished(id string) {
 	whole := news && len(b.upload.Backup.Missing) == 0
 	b.last.Finished = b.last.Finished || news
 	b.mu.Unlock()
+	if news && api.node.BackedUp != nil {
+		api.node.BackedUp()
+	}
 	switch {
 	case whole:
 		api.history.succeeded()

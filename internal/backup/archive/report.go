@@ -27,7 +27,7 @@ type Report struct {
 
 	// Vouched has the periods whose writes are archived, as far as this node has stored them. They ascend.
 	Vouched []Period `json:"vouched"`
-	Open    bool     `json:"open"`    // the last period can grow
+	Open    bool     `json:"open"`    // the last period can grow; the repository also has false while the node is stopped
 	Retired bool     `json:"retired"` // the node is leaving, and stores no more writes
 	// Dropped is when the node last gave up records, because its outbox was full or damaged; 0: never.
 	Dropped object.HLC `json:"dropped"`

@@ -12,8 +12,9 @@ import (
 type Timeline struct {
 	// Complete has the periods in which every write at QUORUM was archived, in ascending order.
 	Complete []Period
-	Eras     []Period // ascending
-	Flushes  []Flush  // ascending
+	Eras     []Period   // ascending
+	Flushes  []Flush    // ascending
+	Dropped  object.HLC // the latest Report.Dropped
 	// Segments says how many segments each node is known to have uploaded.
 	Segments map[object.NodeID]uint64
 
@@ -58,6 +59,7 @@ func sortedKeys[V any](m map[object.NodeID]V) []object.NodeID { return slices.So
 
 func (t *Timeline) add(r *Report) {
 	t.reports[r.Node], t.replicas, t.Flushes = r, append(t.replicas, r.Replicas...), append(t.Flushes, r.Flushes...)
+	t.Dropped = max(t.Dropped, r.Dropped)
 	for _, id := range sortedKeys(r.Members) {
 		p := r.Members[id]
 		if seen, ok := t.members[id]; ok {

@@ -24,6 +24,9 @@ func (r *Repository) Coverage(ctx context.Context, ring string) (c Coverage, _ e
 			continue
 		}
 		c.Growing = a.Growing
+		for _, taken := range a.growing { // its range may not be reported yet
+			c.Until = max(c.Until, taken.From)
+		}
 		for _, p := range a.ends() {
 			c.Until = max(c.Until, p.Replayed.To)
 		}

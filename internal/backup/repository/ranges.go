@@ -37,7 +37,10 @@ type Archive struct {
 	Reported time.Time // when a node last wrote its report, by the storage's clock
 	// Growing reports that the cluster's next writes will continue a backup.
 	Growing bool
+	// Live reports that a node still uploads. It is false once the cluster was stopped or restored, or has turned the setting off.
+	Live bool
 
+	growing  []archive.Period // Backup.Taken of the backups whose ranges may grow
 	timeline *archive.Timeline
 }
 
@@ -68,6 +71,9 @@ func (a *Archive) ends() (points []Point) {
 	return points
 }
 
+// liveFor is how long the open report of a node counts as a sign of life.
+const liveFor = time.Minute
+
 var goodReportKey = regexp.MustCompile(`^` + reportsDir + `/[0-9a-f]{16}/[0-9a-f]{16}\.json$`)
 
 // archives reads all reports, and finds the bases among some backups. A node with a damaged report counts as silent.
@@ -77,7 +83,7 @@ func (r *Repository) archives(ctx context.Context, backups []Backup) (all []*Arc
 		return nil, nil, err
 	}
 	var mu sync.Mutex
-	reports, reported := map[string][]*archive.Report{}, map[string]time.Time{}
+	reports, reported, live := map[string][]*archive.Report{}, map[string]time.Time{}, map[string]bool{}
 	entries = slices.DeleteFunc(entries, func(e objectstore.Entry) bool { return !goodReportKey.MatchString(e.Key) })
 	err = each(ctx, entries, func(ctx context.Context, e objectstore.Entry) error {
 		report, err := r.readReport(ctx, e.Key)
@@ -92,6 +98,7 @@ func (r *Repository) archives(ctx context.Context, backups []Backup) (all []*Arc
 		} else if err != nil {
 			return err
 		}
+		live[report.Ring] = live[report.Ring] || report.Open && time.Since(e.Modified) < liveFor
 		if reports[report.Ring] = append(reports[report.Ring], report); e.Modified.After(reported[report.Ring]) {
 			reported[report.Ring] = e.Modified
 		}
@@ -101,7 +108,7 @@ func (r *Repository) archives(ctx context.Context, backups []Backup) (all []*Arc
 		return nil, nil, err
 	}
 	for _, ring := range slices.Sorted(maps.Keys(reports)) {
-		a := &Archive{Ring: ring, Reported: reported[ring], timeline: archive.NewTimeline(reports[ring])}
+		a := &Archive{Ring: ring, Reported: reported[ring], Live: live[ring], timeline: archive.NewTimeline(reports[ring])}
 		for _, b := range backups {
 			a.add(b)
 		}
@@ -116,7 +123,9 @@ func (a *Archive) add(b Backup) {
 		return
 	}
 	t := a.timeline
-	a.Growing = a.Growing || t.MayGrow(b.Taken)
+	if t.MayGrow(b.Taken) {
+		a.Growing, a.growing = true, append(a.growing, b.Taken)
+	}
 	if p, ok := t.Extends(b.Taken); ok {
 		a.Bases = append(a.Bases, Base{b, t.Ranges(b.Taken, p.To), Point{p, t.Counts(p.From)}})
 	}
@@ -221,15 +230,30 @@ func (a *Archive) recurred(t object.HLC) bool {
 	})
 }
 
+// whyEnded explains the end of a range.
+func (a *Archive) whyEnded(p archive.Period) string {
+	switch {
+	case a.timeline.Dropped >= p.To:
+		return "an outbox was full or damaged"
+	case a.Live:
+		return "backup.continuous was off, or nodes were lost"
+	}
+	return "its cluster was restored or stopped, or uploads no more"
+}
+
 // outsideError explains why no archive has a time.
 func (r *Repository) outsideError(at time.Time, archives []*Archive, damages []Damage) error {
-	lines, pending := "", false
+	lines, ended, pending := "", "", false
 	for _, a := range archives {
 		var end time.Time
 		for _, p := range a.Ranges() {
 			lines, end = lines+"\n"+RangeLine(p), TimeOf(p.To)
+			if end.Before(at) {
+				ended = a.whyEnded(p)
+			}
 		}
-		pending = pending || a.Growing && !at.Before(end)
+		earlier := func(taken archive.Period) bool { return at.IsZero() || TimeOf(taken.To).Before(at) }
+		pending = pending || a.Live && !at.Before(end) && slices.ContainsFunc(a.growing, earlier)
 	}
 	why := "it is outside the restorable ranges"
 	switch {
@@ -238,7 +262,9 @@ func (r *Repository) outsideError(at time.Time, archives []*Archive, damages []D
 	case time.Until(at) > time.Second && lines != "":
 		why += ", and in the future"
 	case pending:
-		why = "it is not uploaded yet. If the cluster still runs with backup.continuous, try again in a few seconds. Otherwise use --at latest"
+		why = "it is not uploaded yet. Try again in a few seconds, and see rondo status"
+	case ended != "":
+		why += ". The previous range has ended because " + ended + ". A new range begins only at a backup"
 	case lines == "":
 		why = "there is no restorable range. A range begins at a backup that is made while backup.continuous is on"
 	}

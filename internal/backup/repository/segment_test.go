@@ -133,6 +133,30 @@ func TestTimeChoosesTheBase(t *testing.T) {
 	})
 }
 
+func TestWhyATimeIsNotRestorable(t *testing.T) {
+	for _, c := range []struct {
+		want  string
+		fault func(*archiver)
+	}{
+		{"not uploaded yet", func(*archiver) {}},
+		{"uploads no more", func(*archiver) { time.Sleep(time.Hour) }},
+		{"was restored", func(a *archiver) { a.report.Open = false; a.vouch(); newArchiver(a.t, a.repo, "restored") }},
+		{"outbox was full", func(a *archiver) {
+			a.report.Drop(archive.Period{From: a.now(), To: a.now()})
+			a.write("b")
+			a.backUp("later")
+		}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a := newArchiver(t, inMemory(), "a")
+			a.backUp("monday")
+			at := a.write("a").Add(time.Second)
+			c.fault(a)
+			wantRestore(t, a.repo, Query{At: at}, c.want)
+		})
+	}
+}
+
 func TestBadSegmentEndsTheRange(t *testing.T) {
 	for _, problem := range []string{isMissing, isDamaged} {
 		synctest.Test(t, func(t *testing.T) {

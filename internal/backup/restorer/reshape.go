@@ -45,7 +45,9 @@ func (r *Restorer) find(ctx context.Context, req adminapi.RestoreRequest) (s sou
 	if err != nil {
 		return s, err
 	}
-	if s.members, err = merge.Remote(ctx, s.repo, s.Backup); err != nil {
+	if s.members, err = merge.Remote(ctx, s.repo, s.Backup); errors.Is(err, repository.ErrKey) {
+		return s, fmt.Errorf("%w, on every node", err)
+	} else if err != nil {
 		return s, err
 	}
 	s.coverage, err = merge.Survey(s.members)

@@ -35,6 +35,10 @@ const (
 	uploadPause = 5 * time.Second
 	// settleMillis is the least age of a vouched time. The rows of a transaction may still be on their way to a replica that has not voted.
 	settleMillis = 1000
+	// Finish waits up to finishRounds times for that age, and for open transactions.
+	finishRounds, finishPause = 8, 260 * time.Millisecond
+	// closingMillis is how long a period may stay open for its last uploads, after the setting was turned off.
+	closingMillis = 10_000
 )
 
 // savedReport is a report, and the repository that it describes.
@@ -65,10 +69,12 @@ func loadReport(store *engine.Store, location string) (*archive.Report, error) {
 // Invariant: while the saved report is open, each write gets a record, and no record is discarded that the report could vouch for.
 type Archive struct {
 	runner
-	options ArchiveOptions
-	box     *outbox.Outbox
-	resumed bool          // an earlier life has used this repository
-	wake    chan struct{} // the setting has changed
+	options  ArchiveOptions
+	box      *outbox.Outbox
+	resumed  bool          // an earlier life has used this repository
+	finished bool          // set by Finish
+	wake     chan struct{} // the setting has changed
+	backedUp chan struct{} // see BackedUp
 
 	uploading sync.Mutex             // gives the segments their order, and guards repo
 	repo      *repository.Repository // nil until it was opened
@@ -76,10 +82,12 @@ type Archive struct {
 
 	mu        sync.Mutex
 	wanted    bool       // the setting
+	offAt     object.HLC // a time just after the setting was turned off; 0 while it is on
 	dropping  bool       // no period begins until the outbox is empty
 	ceiling   object.HLC // above the stamps of earlier lives; archive.Forever once records were discarded
 	report    *archive.Report
 	position  uint64               // see setPosition
+	uploadErr error                // of the latest upload
 	published object.HLC           // see ArchiveStatus.Until
 	coverage  *repository.Coverage // nil until it was read
 }
@@ -89,6 +97,7 @@ func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Arc
 	report, err := loadReport(store, o.Location)
 	id, _, _ := store.Identity()
 	a := &Archive{options: o, box: box, resumed: report != nil, ceiling: store.Ceiling(), wake: make(chan struct{}, 1), report: archive.NewReport("", id)}
+	a.backedUp = make(chan struct{}, 1)
 	a.setPosition(nil) // without the saved segments, which may be those of an earlier cluster
 	a.report, box.EndArchive = cmp.Or(report, a.report), a.end
 	box.SetArchives(a.report.Open || a.ceiling == 0 && o.Location != "") // a new member gets writes before it has the cluster's settings
@@ -103,13 +112,24 @@ func (a *Archive) Want(on bool) {
 	if a.Core != nil && !a.wanted {
 		a.published = a.Now()
 	}
+	if a.Core != nil && a.wanted && !on {
+		a.offAt = a.Now().Add(1)
+	} else if on && a.offAt != 0 {
+		if a.offAt = 0; a.report.Open { // other nodes may have stopped counting the parts of their transactions
+			a.report.Begin(a.Now())
+		}
+	}
 	if a.wanted = on; a.Core != nil {
 		a.observeLocked()
 	} else if on {
 		a.box.SetArchives(true)
 	}
+	notify(a.wake)
+}
+
+func notify(c chan<- struct{}) {
 	select {
-	case a.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -171,6 +191,34 @@ func (a *Archive) Run(ctx context.Context) {
 	}
 }
 
+// Finish uploads the records and the last report of a stopping node, until ctx ends. It asks no owner about the spare records, because all
+// members may be stopping. REQUIRES: Run has returned.
+func (a *Archive) Finish(ctx context.Context) error {
+	if !a.current().Open {
+		return nil
+	}
+	a.relay.Host, a.relay.Sink, a.relay.Limits.PatienceMillis = lonelyHost{a.Node}, archiveSink{a, ctx}, 0
+	end := a.Now().Add(1)
+	for range finishRounds {
+		for _, step := range []func() (bool, error){a.relay.DeliverOwn, a.relay.CheckSpares, a.relay.DeliverOrphans} {
+			for more := true; more; {
+				var err error
+				if more, err = step(); err != nil || ctx.Err() != nil {
+					return cmp.Or(err, ctx.Err())
+				}
+			}
+		}
+		if _, err := a.advance(); err != nil {
+			return err
+		}
+		if a.current().Until() >= end || sleep.For(ctx, finishPause) != nil {
+			break
+		}
+	}
+	a.finished = true
+	return a.publish(ctx)
+}
+
 func (a *Archive) isOn() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -196,6 +244,11 @@ func (a *Archive) runWhileOn(ctx context.Context) {
 		if err != nil {
 			a.fail(err)
 		} else if off {
+			last, stop := context.WithTimeout(ctx, uploadPause)
+			err = a.publish(last)
+			if stop(); err != nil {
+				a.fail(err)
+			}
 			return
 		}
 	}
@@ -226,7 +279,7 @@ func (a *Archive) advance() (off bool, err error) {
 		a.dropLocked()
 		a.coverage = cmp.Or(a.coverage, new(repository.Coverage))
 	} else if r.Open && stats.Loaded && applied != 0 {
-		r.Advance(min(applied.Add(-settleMillis), oldest-1))
+		r.Advance(min(applied.Add(-settleMillis), oldest-1, cmp.Or(a.offAt, archive.Forever)))
 		r.Retired = leaving && stats.Oldest == 0
 	}
 	for node, p := range positions {
@@ -234,7 +287,8 @@ func (a *Archive) advance() (off bool, err error) {
 			r.Segments[node] = max(r.Segments[node], p&positionSegments)
 		}
 	}
-	open, off := a.wanted && !a.dropping, !a.wanted
+	closing := r.Open && r.Until() < a.offAt && a.Now() < a.offAt.Add(closingMillis-1)
+	open, off := closing || a.wanted && !a.dropping, !a.wanted
 	r.Open = open
 	a.mu.Unlock()
 
@@ -303,6 +357,7 @@ func (a *Archive) publish(ctx context.Context) error {
 	defer a.uploading.Unlock()
 	opening := a.openLocked(ctx)
 	report, err := a.save() // also during an outage, so that the period survives a restart
+	report.Open = report.Open && !a.finished
 	if err = cmp.Or(opening, err); err == nil {
 		err = a.repo.PutReport(ctx, report)
 	}
@@ -360,7 +415,7 @@ func (a *Archive) setPosition(failure error) {
 	defer a.mu.Unlock()
 	sum := sha256.Sum256([]byte(path.Clean(a.options.Location)))
 	a.position = binary.BigEndian.Uint64(sum[:])&positionLocation | a.report.Segments[a.report.Node]
-	if failure != nil {
+	if a.uploadErr = failure; failure != nil {
 		a.position |= positionFailing
 	}
 	a.box.Archive.SetPosition(a.report.Node, a.position)
@@ -388,6 +443,11 @@ func (h archiveHost) Ask(owner object.NodeID, question []byte) ([]byte, error) {
 	}
 	return answer, nil
 }
+
+// lonelyHost treats all owners as silent.
+type lonelyHost struct{ outbox.Host }
+
+func (lonelyHost) Ask(object.NodeID, []byte) ([]byte, error) { return nil, errNoUploader }
 
 // archiveSink implements outbox.Sink.
 type archiveSink struct {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // ArchiveStatus describes the continuous backup, as one node sees it.
@@ -14,13 +13,15 @@ type ArchiveStatus struct {
 	Until object.HLC
 	// Baseless says that no backup has begun a range. Ended says that the newest range takes no more writes.
 	Baseless, Ended bool
+	// Failure is the error of the latest upload, or nil.
+	Failure error
 }
 
 // Status does not wait for the repository.
 func (a *Archive) Status() ArchiveStatus {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	s := ArchiveStatus{Until: a.published}
+	s := ArchiveStatus{Until: a.published, Failure: a.uploadErr}
 	if c := a.coverage; c != nil {
 		s.Ended = c.Until < a.report.Dropped || !c.Growing && c.Until != 0 // the other replicas may have kept what this node has dropped
 		s.Baseless = !c.Growing && !s.Ended
@@ -39,9 +40,18 @@ func (a *Archive) covered() bool {
 // coveredPauses is how many pauses pass between two looks at a range that grows.
 const coveredPauses = 20
 
+// BackedUp says that a backup has finished, which may have begun a range. It does not block.
+func (a *Archive) BackedUp() { notify(a.backedUp) }
+
 // watchCoverage reads the state of the newest range, which no node knows by itself. A look reads all reports, so its pause grows with the cluster.
 func (a *Archive) watchCoverage(ctx context.Context) {
-	for i := 1; sleep.For(ctx, uploadPause*time.Duration(1+len(a.Core.Ring().Members())/4)) == nil; i++ {
+	for i := 1; ; i++ {
+		select {
+		case <-time.After(uploadPause * time.Duration(1+len(a.Core.Ring().Members())/4)):
+		case <-a.backedUp:
+		case <-ctx.Done():
+			return
+		}
 		a.uploading.Lock()
 		repo := a.repo
 		a.uploading.Unlock()

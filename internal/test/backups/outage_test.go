@@ -107,7 +107,7 @@ func TestArchiveWithFullOutbox(t *testing.T) {
 		baseless := ts.work(300)
 		from, late := a.beginRange("second"), ts.work(100)
 		a.awaitRange(from, late)
-		a.awaitRangeState("", "archive: lag")
+		a.awaitRangeState("", "continuous backup: lag")
 		target := ts.checkTimes(early, from, late)
 		a.refuses(target, dropped, outsideRanges)
 		a.refuses(target, baseless, outsideRanges)
