@@ -32,6 +32,8 @@ bench-documents: tools-kvrocks ## JSON commands; installs Kvrocks (root)
 	$(call measure,documents,TestCost)
 bench-feed: ## CPU time, lag and disk space of the change feed on three nodes (FEED_TIME=10m)
 	$(call measure,feed,TestCost)
+bench-replay: ## bytes of the continuous backup, and the time of a restore (SETS=300000)
+	$(call measure,manual,TestCostOfReplay)
 bench-setbit: ## SETBIT in a large and in a small string
 	$(call measure,collections,TestSetBitByLength)
 
