@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/elementcache"
+	"github.com/rondokv/rondo/cluster/rows/draft"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -12,7 +13,7 @@ import (
 // all fields again.
 
 // WalkAlong is up to how many elements a write counts anew to store the result.
-const WalkAlong = 1 << 10
+const WalkAlong = draft.WalkAlong
 
 // expiryScan is what walks over the fields of one stale key have found, so that a run of operations on the key does not repeat them.
 type expiryScan struct {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/rows/draft"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/resp"
@@ -93,6 +94,7 @@ type noting struct {
 	notify notifier
 	class  EventClass
 	wanted EventClass
+	counts bool // see mayEndUnseen
 	events []Event
 }
 
@@ -200,8 +202,28 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	if known {
 		rehearse(touched, v, m.Changes[first:], in.Stamp)
 	}
+	if in.Alone && !o.counts && touched[0].mayEndUnseen() {
+		o.counts = true
+		m.ReadMore()
+		return resp.Value{}
+	}
 	o.notify(o, touched)
 	return reply
+}
+
+// Reads implements Op.
+func (o *noting) Reads() object.ReadSet {
+	reads := o.Op.Reads()
+	if o.counts {
+		reads.Elements = append(slices.Clip(reads.Elements), object.ElementRef{Count: true})
+	}
+	return reads
+}
+
+// mayEndUnseen reports whether only expired fields may be left of a small hash. A standalone node then drops the hash when it stores the
+// write, so no sweep would report its end.
+func (t *touch) mayEndUnseen() bool {
+	return t.fieldDropped && t.after && t.state != nil && t.state.Stale() && t.state.Count(object.SubHashField) <= draft.WalkAlong
 }
 
 // rehearse applies changes to copies of the keys whose outcome depends on their state. It sets after and altered.

@@ -296,3 +296,6 @@ func (c *cursor) anchorBefore(rank int, start []byte) (key []byte, before int) {
 	}
 	return start, 0
 }
+
+// WalkAlong is rows.WalkAlong, for the pure packages.
+const WalkAlong = 1 << 10

@@ -171,6 +171,19 @@ func (s scene) fields() {
 		entries := s.feed.collect(s.T, s.nodes, "del", 1)
 		s.want(entries, "all hset hexpire"+strings.Repeat(" hexpired", max(count(entries, "hexpired"), 1))+" del")
 	}
+	for _, form := range forms() { // the last live field is deleted, usually before the sweep of its neighbour
+		s.do("HSET last a v b v; HPEXPIRE last 1 FIELDS 1 a")
+		harness.Eventually(s.T, time.Minute, "the field expires", func() error { return harness.Unless(s.do("HEXISTS last a").Text == "0", "it exists") })
+		send(s.client, form, split("HDEL last b"))
+		last, most := "del", 1
+		if len(s.nodes) > 1 { // a cluster still sweeps the field, and may repeat the del
+			last, most = "hexpired", 2
+		}
+		entries := s.feed.collect(s.T, s.nodes, last, 1)
+		if n := count(entries, "del"); n < 1 || n > most || count(entries, "hdel") != 1 {
+			s.Errorf("the hash ends with %v", entries)
+		}
+	}
 }
 
 func (s scene) cache() {
