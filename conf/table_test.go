@@ -198,7 +198,10 @@ func TestGetReadsBack(t *testing.T) {
 		if s.Set(&c, text) != nil {
 			return
 		}
-		for _, printed := range []string{s.Get(c), s.RedisText(c)} {
+		for i, printed := range []string{s.Get(c), s.RedisText(c)} {
+			if i == 1 && s.Name == "maxmemory-clients" && c.MaxMemoryClients.Bytes == Auto { // CONFIG GET shows the limit in force
+				c.MaxMemoryClients.Bytes, _ = c.ClientMemoryLimits()
+			}
 			again := Default()
 			if err := s.Set(&again, printed); err != nil || again != c {
 				t.Fatalf("%s = %q prints %q, which does not read back: %v", s.Name, text, printed, err)
