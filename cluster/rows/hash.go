@@ -12,9 +12,6 @@ import (
 // A field expires without a write, so the number of fields in a key row may be out of date. Only an operation that asks for the number counts
 // all fields again.
 
-// WalkAlong is up to how many elements a write counts anew to store the result.
-const WalkAlong = draft.WalkAlong
-
 // expiryScan is what walks over the fields of one stale key have found, so that a run of operations on the key does not repeat them.
 type expiryScan struct {
 	key      []byte           // of the key row
@@ -97,7 +94,7 @@ func (key Key) fieldLives() (lives bool, err error) {
 func (key Key) countsAlong() bool {
 	k := key.state
 	switch {
-	case k.Count(object.SubHashField) > WalkAlong:
+	case k.Count(object.SubHashField) > draft.WalkAlong:
 		return false
 	case key.host.Standalone(): // it keeps no tombstones
 		return true
@@ -106,9 +103,9 @@ func (key Key) countsAlong() bool {
 	if !last.long {
 		err := key.eachElement(false, func([]byte, *object.ElementRow) bool {
 			rows++
-			return rows <= 2*WalkAlong
+			return rows <= 2*draft.WalkAlong
 		})
-		last.long = err == nil && rows > 2*WalkAlong
+		last.long = err == nil && rows > 2*draft.WalkAlong
 	}
 	return !last.long
 }

@@ -297,5 +297,5 @@ func (c *cursor) anchorBefore(rank int, start []byte) (key []byte, before int) {
 	return start, 0
 }
 
-// WalkAlong is rows.WalkAlong, for the pure packages.
+// WalkAlong is up to how many fields of a hash a write counts again, if some may have expired.
 const WalkAlong = 1 << 10

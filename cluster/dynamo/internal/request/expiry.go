@@ -1,7 +1,7 @@
 package request
 
 import (
-	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/rows/draft"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 )
@@ -45,7 +45,7 @@ func (o *ExpiryOp) Reads() object.ReadSet {
 func (o *ExpiryOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	k, alone := &v.Keys[0], in != nil && in.Alone
 	// A standalone node counts a small hash when it stores it, and drops all its rows if no field is alive. No operation would follow.
-	if left := k.Count(object.SubHashField) - len(o.Fields); alone && !o.wholeKey() && !o.counts && k.Stale() && left <= rows.WalkAlong {
+	if left := k.Count(object.SubHashField) - len(o.Fields); alone && !o.wholeKey() && !o.counts && k.Stale() && left <= draft.WalkAlong {
 		o.counts = true
 		m.ReadMore()
 		return
