@@ -164,16 +164,16 @@ func (l *feedLog) checkCause(c change) {
 	switch {
 	case rec.outcome == refused && (!rec.covered || c.command().verb != verbPop):
 		w.fail("I81 phantom", key, "the feed has an event of a refused write: %v", rec)
-	case rec.covered, !l.synced(key):
+	case rec.covered, !l.synced(c.command()):
 	case rec.outcome == succeeded && (c != c.answered() || !rec.results[c.i].applied):
 		w.fail("I81 phantom", key, "the feed has an event of the evaluation at %v, which was discarded: %v", c.at, rec)
 	}
 }
 
-// synced reports whether an acknowledged write of a key outlives a power cut.
-func (l *feedLog) synced(key int) bool {
-	g := l.w.plan.groupOf(key)
-	return !l.w.plan.has(featureLazy) || g != nil && g.linear()
+// synced reports whether an acknowledged write outlives a power cut. A sweep runs at QUORUM, whatever its key is.
+func (l *feedLog) synced(c *command) bool {
+	g := l.w.plan.groupOf(c.key)
+	return !l.w.plan.has(featureLazy) || g != nil && g.linear() && !c.verb.sweeps()
 }
 
 // feedPosition describes the latest event of a key.
@@ -202,7 +202,7 @@ func (l *feedLog) checkShown(t touch, shown map[change]bool) {
 		return
 	}
 	*w.totals.ofCheck(checkPhantom) += b2u(rec.outcome == refused || len(rec.evaluations) > 1)
-	if rec.outcome != succeeded || !rec.results[t.i].applied || !l.synced(c.key) {
+	if rec.outcome != succeeded || !rec.results[t.i].applied || !l.synced(c) {
 		return
 	}
 	kind, copies := l.kindOf(t), quorum.Majority(rec.replicas)
