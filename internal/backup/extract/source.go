@@ -43,7 +43,7 @@ func (s *source) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed, bool
 	}
 	// A feed describes only its own cluster. Its database may be set in a file, which the backup lacks.
 	omitted := func(k keyspace.Listed) bool {
-		return !s.keys.HasName(string(k.Name)) || stored != 0 && outbox.IsStream(k.Name)
+		return !s.keys.HasName(string(k.Name)) || stored != 0 && k.Type == object.TypeStream && outbox.IsStream(k.Name)
 	}
 	listing := s.backup.core.Keyspace().List(uint8(stored), quorum.Choice{Level: quorum.Quorum}, s.backup.layout.Slot)
 	return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) {
