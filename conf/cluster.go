@@ -302,7 +302,7 @@ func clusterSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
 		}, {
 			Name: "pipeline-order", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "In which order the commands of a [pipeline](pipelines.md) take effect in a cluster.",
+			Doc:   "In which order the commands of a [pipeline](transactions.md#pipelines) take effect in a cluster.",
 			codec: enum(func(c *Config) *PipelineOrder { return &c.PipelineOrder }, PipelineOrderNormal, PipelineOrderStrict, PipelineOrderOff),
 		}, {
 			Name: "transaction-max-keys", Group: groupCluster, Runtime: true, Ring: true,

@@ -121,7 +121,7 @@ func memorySettings() []Setting {
 	return []Setting{
 		{
 			Name: "memory.limit", Group: groupMemory, Unit: "bytes",
-			Doc:   "Soft limit on the [memory](operations.md#memory) of the process. `auto`: 80% of the memory of the machine or container, unless GOMEMLIMIT is set.",
+			Doc:   "Soft limit on the [memory](capacity.md#memory) of the process. `auto`: 80% of the memory of the machine or container, unless GOMEMLIMIT is set.",
 			codec: autoSize(64*mb, 64*tb, func(c *Config) *int64 { return &c.MemoryLimit }).orWord(Off, 0, func(c *Config) *int64 { return &c.MemoryLimit }),
 		}, {
 			Name: "cache.rows", Group: groupMemory, Unit: "bytes",
@@ -133,7 +133,7 @@ func memorySettings() []Setting {
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheBlocks }),
 		}, {
 			Name: "cores", Group: groupMemory,
-			Doc:   "Number of cores for which the node [sizes its buffers and workers](sizing.md). It does not limit the CPU time. `auto`: the cores that the process may use.",
+			Doc:   "Number of cores for which the node [sizes its buffers and workers](capacity.md#machine-sizes). It does not limit the CPU time. `auto`: the cores that the process may use.",
 			codec: autoInteger(1024, func(c *Config) *int { return &c.Cores }),
 		},
 	}
@@ -225,7 +225,7 @@ func clientSettings() []Setting {
 			codec: integer(1, 1_000_000, func(c *Config) *int { return &c.MaxClients }),
 		}, {
 			Name: "tracking-table-max-keys", Group: groupClients, Redis: "tracking-table-max-keys", Runtime: true,
-			Doc:   "How many keys a node tracks for [client-side caches](messages.md#client-side-caching). 0: no limit.",
+			Doc:   "How many keys a node tracks for [client-side caches](pubsub.md#client-side-caching). 0: no limit.",
 			codec: integer(0, 1_000_000_000, func(c *Config) *int { return &c.TrackingMaxKeys }),
 		}, {
 			Name: "timeout", Group: groupClients, Redis: "timeout", Unit: "seconds", Runtime: true,
@@ -249,7 +249,7 @@ func clientSettings() []Setting {
 			codec: outputLimit(1*mb, 64*gb, func(c *Config) *OutputLimits { return &c.OutputBuffer }),
 		}, {
 			Name: "maxmemory-clients", Group: groupClients, Redis: "maxmemory-clients", Unit: "bytes", Runtime: true,
-			Doc:   "Limit on the [memory of all clients together](operations.md#memory-of-clients). `auto`: an eighth of `memory.limit`. 0: no limit.",
+			Doc:   "Limit on the [memory of all clients together](capacity.md#memory-of-clients). `auto`: an eighth of `memory.limit`. 0: no limit.",
 			codec: clientMemory(),
 		}, {
 			Name: "write-timeout", Group: groupClients, Runtime: true,
@@ -313,7 +313,7 @@ func observingSettings() []Setting {
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.LogFile }),
 		}, {
 			Name: "notify-keyspace-events", Group: groupObserving, Redis: "notify-keyspace-events", Runtime: true, Ring: true,
-			Doc:   "Which [changes of keys](messages.md#keyspace-events) are published, as in Redis.",
+			Doc:   "Which [changes of keys](pubsub.md#keyspace-events) are published, as in Redis.",
 			codec: eventClasses(func(c *Config) *string { return &c.KeyEvents }),
 		}, {
 			Name: "slowlog-log-slower-than", Group: groupObserving, Redis: "slowlog-log-slower-than", Unit: "microseconds", Runtime: true,
@@ -338,7 +338,7 @@ func observingSettings() []Setting {
 			codec: percentiles(func(c *Config) *Percentiles { return &c.LatencyPercentiles }),
 		}, {
 			Name: "advise.window", Group: groupObserving,
-			Doc:   "How long usage must be measured before the [capacity advice](advise.md#the-window) removes a node. Adding a node for load takes two fifths of that time.",
+			Doc:   "How long usage must be measured before the [capacity advice](capacity.md#the-window) removes a node. Adding a node for load takes two fifths of that time.",
 			codec: duration("a duration from 20s to 1h, such as 5m", span{lo: 20 * time.Second, hi: time.Hour}, func(c *Config) *time.Duration { return &c.AdviseWindow }),
 		},
 	}

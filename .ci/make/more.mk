@@ -22,7 +22,7 @@ cover: ## the unit tests with their coverage
 
 ##@ Generated files
 
-docs: ## write the tables of docs/configuration.md and docs/costs.md
+docs: ## write the tables of docs/configuration.md and docs/commands.md
 	$(GO) run ./cmd/rondo config docs docs/configuration.md
 	$(CHECK) $(GO) test -vet=off ./server/test/command -run TestCostPage -rewrite-costs
 

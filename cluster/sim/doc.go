@@ -292,7 +292,7 @@
 //	I64 type        a command at QUORUM finds its key with the existence, type and length that the acknowledged writes have left
 //	I65 command     each evaluation of a real command has the reply and the changes that the model expects for the same rows
 //	I66 forward     each forwarded operation can be parsed, and its reply arrives as it was sent
-//	I67 pipeline    the commands of a pipeline keep the order and the levels that docs/pipelines.md promises
+//	I67 pipeline    the commands of a pipeline keep the order and the levels that docs/transactions.md promises
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
 //	I71 minority    a minority's wrong clocks do not move the time of a confirmed node, and its guesses move it by the accepted drift at most
 //	I72 confirmed   a node's time counts as confirmed, and so may delete data, only after half of the clocks have reached it

@@ -197,7 +197,7 @@ func (p *pipeline) answered(rec *record) {
 	p.advance()
 }
 
-// checkOrder is I67, the promise of docs/pipelines.md. It uses no decision of package order.
+// checkOrder is I67, the promise of docs/transactions.md. It uses no decision of package order.
 //
 // If two commands must keep their order, the later command began after the answer to the earlier command, or ran after it in the same
 // operation. The other checks show that clients see this order: I9, I10 and I35 between operations, and I35 and I36 within a transaction.

@@ -1,6 +1,6 @@
 # Three Rondo nodes on one machine. Start them with:
 #   RONDO_REQUIREPASS=secret docker compose up --build --wait
-# docs/containers.md says how to connect.
+# docs/install.md says how to connect.
 name: rondo
 
 x-node: &node

@@ -336,7 +336,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: the nodes have been running different versions for six hours."
-      manual: docs/operations.md#upgrading
+      manual: docs/upgrade.md
 
   # For daily backups. RondoBackupMissing covers the time before the first backup.
   - alert: RondoBackupTooOld

@@ -43,9 +43,9 @@ func TestManualShowsTheSizes(t *testing.T) {
 			lines[i] += fmt.Sprintf(" %v |", row[1])
 		}
 	}
-	page, err := os.ReadFile("../../../docs/sizing.md")
+	page, err := os.ReadFile("../../../docs/capacity.md")
 	if want := strings.Join(lines, "\n"); !strings.Contains(string(page), "---|\n"+want+"\n\n") {
-		t.Errorf("docs/sizing.md (error: %v) needs these rows:\n%s", err, want)
+		t.Errorf("docs/capacity.md (error: %v) needs these rows:\n%s", err, want)
 	}
 }
 

@@ -51,7 +51,7 @@ var everywhere = []difference{
 		text: "It works only with an LRU policy and a maxmemory above 0."},
 	{subject: "Encodings", commands: "object|encoding object|refcount", page: replyPage,
 		text: "The encoding depends only on the value, not on its history. The reference count is always 1."},
-	{subject: "MIGRATE", commands: "migrate", page: "docs/dump.md#migrate",
+	{subject: "MIGRATE", commands: "migrate", page: "docs/export.md#migrate",
 		text: "It is refused in MULTI and scripts, uses no TLS, and fails if a key changes meanwhile."},
 	{subject: "Modules", applies: hasModules, page: "docs/commands.md#refused",
 		text: "The source has loaded modules. Of their types, Rondo has only JSON documents and Bloom filters."},
@@ -61,7 +61,7 @@ var everywhere = []difference{
 var inCluster = []difference{
 	{subject: "New errors", applies: func(*master) bool { return true }, page: "docs/consistency.md#errors",
 		text: "While nodes fail, a command can return UNAVAILABLE or TIMEOUT. After TIMEOUT it is unknown whether a write has happened."},
-	{subject: "Locks", applies: mayLock, page: "docs/locks.md#why-quorum-is-not-enough",
+	{subject: "Locks", applies: mayLock, page: "docs/queues.md#why-quorum-is-not-enough",
 		text: "The statistics do not show whether a write takes a lock, as SET with NX can. After a power cut or a network split, " +
 			"a lock can be granted twice. Give the keys of locks the level LINEAR."},
 	{subject: "Scripts", commands: scripts, page: "docs/scripts.md#in-a-cluster",
@@ -84,15 +84,15 @@ var inCluster = []difference{
 		commands: "exec " + scripts + " rename renamenx copy smove lmove blmove rpoplpush brpoplpush sinter sunion sdiff sinterstore sunionstore sdiffstore " +
 			"zunionstore zinterstore bitop pfmerge",
 		text: "They are atomic, but take more round trips, and may touch at most 1,000,000 keys. Give busy keys that belong together one hash tag."},
-	{subject: "Keyspace events", applies: publishesEvents, page: "docs/messages.md#keyspace-events",
+	{subject: "Keyspace events", applies: publishesEvents, page: "docs/pubsub.md#keyspace-events",
 		text: "A subscriber on the cluster port gets only the events of that node. Subscribe on the forwarding port."},
 	{subject: "Eviction", applies: evicts, page: "docs/cache.md#in-a-cluster",
 		text: "maxmemory counts all replicas that a node stores. At the default level, eviction needs a quorum."},
-	{subject: "Client-side caching", commands: "client|tracking", page: "docs/messages.md#client-side-caching",
+	{subject: "Client-side caching", commands: "client|tracking", page: "docs/pubsub.md#client-side-caching",
 		text: "While a node is unreachable, a cached value can be stale for one or two seconds."},
 	{subject: "Commands on all keys", commands: "keys dbsize randomkey flushdb flushall", page: "docs/commands.md#keys-in-several-slots",
 		text: "On the cluster port, these commands and SCAN cover only the slots of one node. Use the forwarding port."},
-	{subject: "Pub/sub", commands: "publish pubsub", page: "docs/messages.md#pubsub",
+	{subject: "Pub/sub", commands: "publish pubsub", page: "docs/pubsub.md",
 		text: "On the cluster port, the replies count only the subscribers of one node. Messages reach all nodes that are up."},
 	{subject: "WAIT", commands: "wait", page: "docs/commands.md#wait", text: "The reply counts the primary too. A standalone node returns 0."},
 }

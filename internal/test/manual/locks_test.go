@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
-const locksPage = "locks.md"
+const locksPage = "queues.md"
 
 func checkLocks(t *testing.T, node *harness.Node) {
 	t.Helper()

@@ -309,7 +309,7 @@ func (e costExcess) String() string {
 	return fmt.Sprintf("%s (%s): %d on the small key, %d on the large key", e.command, strings.Join(e.tags, ", "), e.small, e.large)
 }
 
-var rewriteCosts = flag.Bool("rewrite-costs", false, "write the table of exceptions into docs/costs.md")
+var rewriteCosts = flag.Bool("rewrite-costs", false, "write the table of exceptions into docs/commands.md")
 
 // costException is an entry of testdata/cost/exceptions.yaml, which explains the fields.
 type costException struct {
@@ -366,7 +366,7 @@ func (x *costException) title() string {
 
 // The manual's page ends with the table of exceptions.
 func TestCostPage(t *testing.T) {
-	const path, header = "../../../docs/costs.md", "| Commands | When | Cost |\n|---|---|---|\n"
+	const path, header = "../../../docs/commands.md", "| Commands | When | Cost |\n|---|---|---|\n"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -387,7 +387,7 @@ func TestCostPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if string(page) != want {
-		t.Error("docs/costs.md is stale: run make docs")
+		t.Error("docs/commands.md is stale: run make docs")
 	}
 }
 

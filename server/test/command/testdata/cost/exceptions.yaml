@@ -1,4 +1,4 @@
-# The commands whose cost grows more than TestCosts allows. make docs writes them into docs/costs.md, so write "when" and "reason" for users.
+# The commands whose cost grows more than TestCosts allows. make docs writes them into docs/commands.md, so write "when" and "reason" for users.
 # The test fails if a listed command is no exception any more.
 #
 #   commands  For each key of commands.yaml, the first words of its commands, or "any".
