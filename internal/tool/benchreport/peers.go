@@ -67,7 +67,7 @@ func peerCosts(results []rival.Result) string {
 	for _, c := range peerCostColumns() {
 		t[0] = append(t[0], c.name+": CPU us")
 	}
-	t[0] = append(t[0], fmt.Sprintf("p99 ms at %d a second", rival.PacedRate), "Failed requests", "Warm-up s")
+	t[0] = append(t[0], fmt.Sprintf("p99 ms at %d requests a second", rival.PacedRate), "Failed requests", "Warm-up s")
 	for _, r := range results {
 		row := []string{r.Title}
 		for _, c := range peerCostColumns() {
@@ -104,7 +104,7 @@ func spread(values []float64) string {
 }
 
 func peerFailovers(results []rival.Result) string {
-	t := table{{"System", "Pause after the kill, s", fmt.Sprintf("Acknowledged writes, at %d a second", rival.KillRate), "Lost writes"}}
+	t := table{{"System", "Pause after a node is killed, s", fmt.Sprintf("Acknowledged writes, at %d writes a second", rival.KillRate), "Lost writes"}}
 	for _, r := range results {
 		t.add(r.Title, figure(r.Failover.Pause.Seconds()), fmt.Sprint(r.Failover.Acknowledged), fmt.Sprint(r.Failover.Lost))
 	}
