@@ -12,14 +12,15 @@ import (
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
-// recipe returns the commands of a section of docs/operations.md.
+// recipe returns the commands of a section of docs/operations.md, after the shell function that they take from docs/install.md.
 func recipe(t *testing.T, heading string) string {
 	t.Helper()
 	m := regexp.MustCompile("(?ms)^## " + heading + "\n.*?^```sh\n(.*?)^```").FindStringSubmatch(read(t, docs+"operations.md"))
 	if m == nil {
 		t.Fatalf("operations.md has no section %q with commands", heading)
 	}
-	return m[1]
+	install, _, _ := setup(t, "On three machines")
+	return regexp.MustCompile(`(?m)^send_config\(\).*\n`).FindString(install) + m[1]
 }
 
 // standalone starts a node with keys. Its peer port would be open to other machines, so the node has neither gossip nor a ring, as in production.
