@@ -336,7 +336,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.job }}: the nodes have been running different versions for six hours."
-      manual: docs/upgrade.md
+      manual: docs/upgrade.md#upgrading
 
   # For daily backups. RondoBackupMissing covers the time before the first backup.
   - alert: RondoBackupTooOld

@@ -79,7 +79,7 @@
 
 - commands: {set: [RENAME, MOVE], string: [RENAME, RENAMENX, COPY, MOVE]}
   when: Always
-  reason: The command [reads and writes the whole value](commands.md#large-commands).
+  reason: The command [reads and writes the whole value](#large-commands).
 
 - commands: {database: [SWAPDB]}
   when: Always
@@ -87,11 +87,11 @@
 
 - commands: {string: [APPEND, SETRANGE, SETBIT, BITFIELD]}
   when: The first change of a string of over 16 KB that `SET` has stored
-  reason: The command converts the whole string to [pages](commands.md#large-strings-and-bitmaps).
+  reason: The command converts the whole string to [pages](#large-strings-and-bitmaps).
 
 - commands: {string: [GETRANGE, GETBIT, BITFIELD_RO]}
   when: On a string that `SET` has stored
-  reason: The command reads the whole string, unless the node has [cached it](commands.md#large-strings-and-bitmaps).
+  reason: The command reads the whole string, unless the node has [cached it](#large-strings-and-bitmaps).
 
 - commands: {HyperLogLog: [PFADD K a, PFMERGE]}
   only: [bytes written or bytes sent]
