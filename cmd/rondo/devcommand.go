@@ -23,6 +23,12 @@ func newDev(p process) *cobra.Command {
 free ports of 127.0.0.1, so that one can be killed like a real one. It prints
 where to connect and what to try; Ctrl-C stops all nodes.
 
+Type failover and press Enter for a demo: a client writes keys while a node is
+killed with SIGKILL and restarted. The demo then reads every acknowledged write
+back, prints the result, and deletes its keys, which begin with rondo-dev:.
+It needs at least three nodes and three replicas, and no password or TLS.
+Enter alone restarts the nodes that you have killed.
+
 With --dir the cluster is kept there, and goes on from there when it is started
 again; without, its data is in a temporary directory that is deleted at the end.`,
 		Args: cobra.NoArgs,

@@ -29,7 +29,7 @@ type Options struct {
 	JSON            bool     // print the Cluster as JSON instead of instructions
 	Args            []string // further arguments of rondo server
 
-	In       io.Reader // each line restarts the nodes that have ended; may be nil
+	In       io.Reader // the line "failover" runs the demo, and any other line restarts the nodes that have ended; may be nil
 	Out, Err io.Writer
 
 	temporary bool // Dir is deleted at the end
@@ -95,7 +95,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if !o.JSON {
 		_, _ = fmt.Fprintf(o.Out, "Starting %s ...\n", adminapi.Count(len(c.Nodes), "node", "nodes")) // a closed stdout is no reason to stop
 	}
-	s, err := launch(c)
+	s, err := launch(c, o.Err)
 	if err != nil {
 		return errors.Join(err, s.stop())
 	}
@@ -105,7 +105,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := c.announce(o.Out, o.JSON, o.temporary); err != nil {
 		return errors.Join(err, s.stop())
 	}
-	s.follow(ctx, o.In, o.Err)
+	s.follow(ctx, o.In)
 	if !o.JSON {
 		_, _ = fmt.Fprintln(o.Out, "Stopping ...")
 	}
@@ -302,6 +302,9 @@ func (c *Cluster) announce(w io.Writer, asJSON, temporary bool) error {
 		data = "deletes their data (--dir keeps it)"
 	}
 	fmt.Fprintf(&b, "Enter restarts killed nodes. Ctrl-C stops all nodes and %s.\n", data)
+	if min(c.Replicas, len(c.Nodes)) >= minReplicas {
+		fmt.Fprintf(&b, "\nType failover and press Enter to kill a node under load and check every write.\n")
+	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"os/signal"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // supervisor runs the processes of rondo dev. Separate processes can be killed, stopped and inspected like real nodes, and a node that
@@ -22,6 +24,8 @@ type supervisor struct {
 	cluster *Cluster
 	running []*proc.Process // nil for a node that has ended
 	ends    chan end
+
+	messages io.Writer
 }
 
 // end is the end of one process.
@@ -31,8 +35,8 @@ type end struct {
 }
 
 // launch starts all nodes. Stop the supervisor even after an error.
-func launch(c *Cluster) (*supervisor, error) {
-	s := &supervisor{cluster: c, running: make([]*proc.Process, len(c.Nodes)), ends: make(chan end, len(c.Nodes))}
+func launch(c *Cluster, messages io.Writer) (*supervisor, error) {
+	s := &supervisor{cluster: c, running: make([]*proc.Process, len(c.Nodes)), ends: make(chan end, len(c.Nodes)), messages: messages}
 	for i := range c.Nodes {
 		if err := s.start(i); err != nil {
 			return s, err
@@ -54,46 +58,78 @@ func (s *supervisor) start(i int) error {
 	return nil
 }
 
-// follow waits for ctx. It reports when a node ends, and starts it again when Enter is pressed.
-func (s *supervisor) follow(ctx context.Context, in io.Reader, w io.Writer) {
-	enter := make(chan struct{})
+// follow waits for ctx. It reports when a node ends, and runs the user's commands.
+func (s *supervisor) follow(ctx context.Context, in io.Reader) {
+	lines := make(chan string)
 	if in != nil {
-		go func() { // ends with its input, or with the process
-			for lines := bufio.NewScanner(in); lines.Scan(); {
-				select {
-				case enter <- struct{}{}:
-				case <-ctx.Done():
-					return
-				}
-			}
-		}()
+		go readLines(ctx, in, lines) // ends with its input, or with the process
 	}
-	say := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format, args...) } // a closed output is no reason to stop
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
 		case e := <-s.ends:
-			s.running[e.at] = nil
-			n := s.cluster.Nodes[e.at]
-			why := e.state
-			if strings.HasPrefix(why, "exit") {
-				why += ": " + proc.Tail(n.Log, 1)
+			s.ended(e)
+		case line := <-lines:
+			if !strings.EqualFold(strings.TrimSpace(line), "failover") {
+				s.restartEnded()
+				continue
 			}
-			say("node %d ended (%s). Enter starts it again.\n", n.Number, why)
-		case <-enter:
-			for i, child := range s.running {
-				if child != nil {
-					continue
-				}
-				if err := s.start(i); err != nil {
-					say("%v\n", err)
-					continue
-				}
-				say("node %d runs again, as process %d\n", i+1, s.cluster.Nodes[i].PID)
+			err := s.failover(ctx)
+			if err == nil {
+				s.say("Deleted the demo's keys.")
+			} else if ctx.Err() == nil {
+				s.say("failover: %v", err)
 			}
 		}
 	}
+}
+
+// readLines sends the lines of in. In a background job, it waits until the job is in the foreground.
+func readLines(ctx context.Context, in io.Reader, lines chan<- string) {
+	signal.Ignore(syscall.SIGTTIN) // a background read of the terminal then returns EIO, and does not suspend the process
+	for {
+		scanner := bufio.NewScanner(in)
+		for scanner.Scan() {
+			select {
+			case lines <- scanner.Text():
+			case <-ctx.Done():
+				return
+			}
+		}
+		if !errors.Is(scanner.Err(), syscall.EIO) {
+			return
+		}
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return
+		}
+	}
+}
+
+func (s *supervisor) ended(e end) {
+	s.running[e.at] = nil
+	n := s.cluster.Nodes[e.at]
+	why := e.state
+	if strings.HasPrefix(why, "exit") {
+		why += ": " + proc.Tail(n.Log, 1)
+	}
+	s.say("node %d ended (%s). Enter starts it again.", n.Number, why)
+}
+
+func (s *supervisor) restartEnded() {
+	for i, child := range s.running {
+		if child != nil {
+			continue
+		}
+		if err := s.start(i); err != nil {
+			s.say("%v", err)
+			continue
+		}
+		s.say("node %d runs again, as process %d", i+1, s.cluster.Nodes[i].PID)
+	}
+}
+
+func (s *supervisor) say(format string, args ...any) {
+	_, _ = fmt.Fprintf(s.messages, format+"\n", args...) // a closed output is no reason to stop
 }
 
 // stopTimeout is how long a node may take to stop; then it is killed.

@@ -3,16 +3,22 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/internal/dev"
 )
@@ -20,8 +26,13 @@ import (
 // startDev starts rondo dev and waits for its line of JSON.
 func startDev(t *testing.T, errs *bytes.Buffer, args ...string) (*exec.Cmd, dev.Cluster) {
 	t.Helper()
+	return startDevWith(t, nil, errs, args...)
+}
+
+func startDevWith(t *testing.T, in io.Reader, errs io.Writer, args ...string) (*exec.Cmd, dev.Cluster) {
+	t.Helper()
 	cmd := exec.Command(rondo(), append([]string{"dev", "--json", "--arg=--partition.slots=1024"}, args...)...)
-	cmd.Stderr = errs
+	cmd.Stdin, cmd.Stderr = in, errs
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -94,4 +105,118 @@ func TestDevKilled(t *testing.T) {
 	}
 	_ = cmd.Wait() // it was killed
 	eventually(t, func() error { return gone(c) })
+}
+
+// devSession is a rondo dev at which a test types.
+type devSession struct {
+	dev.Cluster
+	t                *testing.T
+	cmd              *exec.Cmd
+	keyboard, screen *os.File
+	lines            *bufio.Scanner
+}
+
+func newDevSession(t *testing.T, args ...string) *devSession {
+	t.Helper()
+	pipe := func() (r, w *os.File) {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _, _ = r.Close(), w.Close() })
+		return r, w
+	}
+	in, keyboard := pipe()
+	screen, errs := pipe()
+	s := &devSession{t: t, keyboard: keyboard, screen: screen, lines: bufio.NewScanner(screen)}
+	s.cmd, s.Cluster = startDevWith(t, in, errs, append(args, "--port", "0")...)
+	t.Cleanup(s.interrupt)
+	return s
+}
+
+func (s *devSession) enter(line string) {
+	s.t.Helper()
+	if _, err := fmt.Fprintln(s.keyboard, line); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// shows checks that the next lines match the patterns.
+func (s *devSession) shows(patterns ...string) {
+	s.t.Helper()
+	if err := s.screen.SetReadDeadline(time.Now().Add(2 * time.Minute)); err != nil {
+		s.t.Fatal(err)
+	}
+	for _, pattern := range patterns {
+		if !s.lines.Scan() || !regexp.MustCompile(pattern).MatchString(s.lines.Text()) {
+			s.t.Fatalf("read %q, %v; want %q", s.lines.Text(), s.lines.Err(), pattern)
+		}
+	}
+}
+
+func (s *devSession) interrupt() {
+	if s.cmd.ProcessState != nil {
+		return
+	}
+	if err := errors.Join(s.cmd.Process.Signal(os.Interrupt), s.cmd.Wait(), gone(s.Cluster)); err != nil {
+		s.t.Error(err)
+	}
+}
+
+// The demo runs three times: undisturbed, with two damaged writes, and until Ctrl-C. Only the user's key remains.
+func TestDevFailover(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := newDevSession(t, "--dir", dir)
+	addr := s.Nodes[0].Forward
+	replies := func(command, want string) {
+		t.Helper()
+		eventually(t, func() error { return expect(sayAll(t, addr, command), want) })
+	}
+	const onlyMine = "*1\r\n$4\r\nmine"
+	replies("SET mine 1", "+OK")
+	s.enter("failover")
+	s.shows("^A client writes", "^Killed node3")
+	if err := syscall.Kill(s.Nodes[2].PID, 0); err == nil {
+		t.Error("node3 is still running")
+	}
+	s.shows("^Restarted node3", "is healthy", `^[1-9]\d* writes acknowledged, 0 missing`, "^Deleted")
+	replies("KEYS *", onlyMine)
+
+	s.enter("failover")
+	s.shows("^A client writes")
+	var prefix string
+	eventually(t, func() error { // key 2 is written after keys 0 and 1 are acknowledged
+		prefix = regexp.MustCompile(`rondo-dev:\w+:`).FindString(sayAll(t, addr, "KEYS rondo-dev:*:2"))
+		return expect(prefix, "rondo-dev:")
+	})
+	replies("DEL "+prefix+"0", ":")
+	replies("SET "+prefix+"1 wrong", "+OK")
+	s.shows("^Killed", "^Restarted", "is healthy", "acknowledged, 2 missing", "^failover: .* missing, such as "+prefix+"0$")
+
+	s.enter("failover")
+	s.shows("^A client writes", "^Killed")
+	s.interrupt()
+	s = newDevSession(t, "--dir", dir)
+	replies("KEYS *", onlyMine)
+
+	if err := syscall.Kill(s.Nodes[1].PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	s.shows("^node 2 ended")
+	s.enter("failover")
+	s.shows("^failover: node2 is down")
+	s.enter("")
+	s.shows("^node 2 runs again")
+}
+
+func TestDevFailoverNeedsMajority(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[string]string{"--nodes=1": "1 replica", "--nodes=2": "2 replicas", "--replicas=1": "1 replica"} {
+		t.Run(flag, func(t *testing.T) {
+			s := newDevSession(t, flag)
+			s.enter("failover")
+			s.shows("^failover: each key has only " + want + ",")
+		})
+	}
 }
