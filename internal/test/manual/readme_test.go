@@ -12,6 +12,9 @@ import (
 	"github.com/rondokv/rondo/internal/test/harness"
 )
 
+// varying matches the figures of the failover demo that differ between runs.
+const varying = `[0-9]+ (writes|ms)|process [0-9]+`
+
 // reader does what the README leaves to its reader. "terminal TEXT COMMAND..." starts a command, and waits until it prints the text.
 const reader = `
 ip link set lo up
@@ -20,8 +23,16 @@ export TMPDIR=$top
 terminal() {
 	local dir=terminals/$((++terminals))/${3##*/}
 	mkdir -p $dir; : >$dir/log
-	"${@:2}" >$dir/log 2>&1 &
+	log=$dir/log keyboard=$dir/keyboard
+	mkfifo $keyboard
+	"${@:2}" <>$keyboard >$log 2>&1 &
 	until grep -q "$1" $dir/log; do kill -0 $!; sleep 0.1; done
+}
+failover() {
+	local shown=$(wc -l <$log)
+	echo failover >$keyboard
+	until grep -Eq '^(Deleted|failover:)' $log; do kill -0 $!; sleep 0.1; done
+	tail -n +$((shown + 1)) $log | sed -E 's/` + varying + `/N/g'
 }
 interrupt() { kill -INT $!; wait $!; }
 redis-cli() { command redis-cli --no-raw "$@"; }
@@ -33,7 +44,7 @@ redis-cli -p 6000 set imported yes
 func readmeScript(t *testing.T) (script, output string) {
 	t.Helper()
 	readme := strings.NewReplacer("old:6379", "127.0.0.1:6000", "/tmp/", "$top/").Replace(read(t, docs+"../README.md"))
-	slow := regexp.MustCompile(`--join|node leave|admin restore|admin top|import`)
+	slow := regexp.MustCompile(`rondo import`)
 	for _, block := range regexp.MustCompile("(?ms)^```\\w*\n(.*?)^```$").FindAllStringSubmatch(readme, -1) {
 		for line := range strings.Lines(block[1]) {
 			switch begins := func(prefix string) bool { return strings.HasPrefix(line, prefix) }; {
@@ -41,6 +52,10 @@ func readmeScript(t *testing.T) (script, output string) {
 				script += ">>seen " + line[2:]
 			case strings.HasPrefix(block[1], "$ "):
 				output += line
+			case line == "failover\n":
+				script += ">>seen " + line
+			case strings.HasPrefix(block[1], "failover\n"):
+				output += regexp.MustCompile(varying).ReplaceAllString(line, "N")
 			case begins("make test"):
 			case testing.Short() && slow.MatchString(line):
 				command, _, _ := strings.Cut(strings.TrimSpace(line), " #")
@@ -48,9 +63,7 @@ func readmeScript(t *testing.T) (script, output string) {
 			case begins("make run"):
 				script += "terminal 'is ready' bin/rondo server\n"
 			case begins("bin/rondo dev"):
-				script += "terminal 'is ready' " + line + "dev=$!\n"
-			case begins("bin/rondo server"):
-				script += "terminal 'is ready' " + line
+				script += "terminal 'Type failover' " + line + "dev=$!\n"
 			case begins("bin/rondo import"):
 				script += "terminal 'changes applied' " + line + "interrupt\n"
 			default:
@@ -77,7 +90,7 @@ func TestReadme(t *testing.T) {
 	}
 	shellUnder(t, []string{"unshare", "--net"}, reader+script+`
 		redis-cli -p 8003 exists greeting imported >>seen
-		bin/rondo status | grep -o '^3 nodes' >>seen
+		bin/rondo status --addr 127.0.0.1:7001 | grep -o '^3 nodes' >>seen
 		kill -INT $dev; wait $dev
 	`, output+keys+"3 nodes\n")
 }
