@@ -50,15 +50,25 @@ func choiceOf(text string) quorum.Choice {
 	return c
 }
 
-// byPrefix returns a table with a value of each rule; nil if all values are zero. No rule covers the feed's streams, which must
-// neither expire nor refuse their appends.
+// byPrefix returns a table with a value of each rule; nil if all values are zero.
 func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) prefix.Table[T] {
 	table := prefix.NewTable(rules, func(r conf.KeyspaceRule) (string, T) { return r.Prefix, valueOf(&r) })
 	var zero T
 	if !slices.ContainsFunc(table, func(r prefix.Rule[T]) bool { return r.Value != zero }) {
 		return nil
 	}
-	return slices.Insert(table, 0, prefix.Rule[T]{Prefix: outbox.StreamPrefix}) // the first match counts
+	return table
+}
+
+// coreRules returns the keyspace rules for the core. None covers the streams of a running feed, which must neither expire nor refuse
+// their appends.
+func coreRules(cfg *conf.Config) []conf.KeyspaceRule {
+	rules := cfg.KeyspaceRules()
+	if cfg.FeedDB == 0 {
+		return rules
+	}
+	rules = slices.DeleteFunc(slices.Clone(rules), func(r conf.KeyspaceRule) bool { return outbox.IsStream(r.Prefix) })
+	return append(rules, conf.KeyspaceRule{Prefix: outbox.StreamPrefix})
 }
 
 // followKeyspaces keeps the core's rules and the conflict monitor in line with the settings.
@@ -66,7 +76,7 @@ func (n *Node) followKeyspaces() *keyRules {
 	k := new(keyRules)
 	n.settings.watch(func(cfg *conf.Config) {
 		rules := cfg.KeyspaceRules()
-		k.set(rules, cfg.WriteLevel)
+		k.set(coreRules(cfg), cfg.WriteLevel)
 		prefixes := make([]string, len(rules))
 		for i := range rules {
 			prefixes[i] = rules[i].Prefix

@@ -47,6 +47,8 @@ type Code interface {
 type Services struct {
 	// Publish sends a message to the subscribers of a channel. It must not wait, and may keep its arguments.
 	Publish func(shard bool, channel, payload []byte)
+	// FeedDB is that of Limits.
+	FeedDB func() object.DBSet
 	// Receivers returns what PUBLISH would reply to the client that the options describe. It is called with partitions locked.
 	Receivers func(m *Message, client Options) int
 	// Subscribers replaces Receivers if that is nil.
@@ -180,7 +182,13 @@ func (c *Caller) verdict(facts *resp.Command, args [][]byte) rights.Verdict {
 		return rights.Verdict{}
 	}
 	c.checkStopped() // many patterns take far longer than the engine reckons for a command
-	return c.p.options.Rights.In(c.db).Check(facts, args)
+	return c.scope().Check(facts, args)
+}
+
+// scope returns the rights of the script's user. REQUIRES: the user is restricted.
+func (c *Caller) scope() rights.Scope {
+	s := c.opt.Services
+	return c.p.options.Rights.In(c.db).WithFeed(s != nil && s.FeedDB != nil && s.FeedDB() != 0)
 }
 
 // Call checks and runs one command, and returns its reply. It keeps args. REQUIRES: args is not empty.
@@ -229,7 +237,7 @@ func (c *Caller) check(facts *resp.Command, args [][]byte) resp.Error {
 	case c.opt.ReadOnly && (facts.Is(resp.Write) || facts.Publishes()):
 		return errReadOnly
 	case c.p.options.Rights != nil:
-		return c.p.options.Rights.In(c.db).CheckPatterns(facts, args)
+		return c.scope().CheckPatterns(facts, args)
 	}
 	return ""
 }

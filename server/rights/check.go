@@ -45,10 +45,17 @@ func (v Verdict) Object(c *resp.Command, args [][]byte) string {
 type Scope struct {
 	rights *Rights
 	db     uint8
+	feed   bool
 }
 
 // In returns the rights of a client that has selected a database.
-func (r *Rights) In(db uint8) Scope { return Scope{r, db} }
+func (r *Rights) In(db uint8) Scope { return Scope{rights: r, db: db} }
+
+// WithFeed returns the scope for a server whose change feed is on or off. While it is on, its streams need more rights than other keys.
+func (in Scope) WithFeed(on bool) Scope {
+	in.feed = on
+	return in
+}
 
 // Check decides whether the user may run a command. args begin with its name, and may be too few or too many. It allocates only for
 // a command with many keys.
@@ -59,7 +66,7 @@ func (in Scope) Check(c *resp.Command, args [][]byte) (worst Verdict) {
 	var room [8]resp.KeyRef
 	keys := appendKeys(room[:0], c, args)
 	for s := range in.rights.selectors {
-		v := s.check(in.db, c, args, keys)
+		v := s.check(in, c, args, keys)
 		if v.Reason == Allowed {
 			return v
 		}
@@ -70,15 +77,15 @@ func (in Scope) Check(c *resp.Command, args [][]byte) (worst Verdict) {
 	return worst
 }
 
-func (s *selector) check(db uint8, c *resp.Command, args [][]byte, keys []resp.KeyRef) Verdict {
-	if at, ok := s.databases.allow(db, c, args); !ok {
+func (s *selector) check(in Scope, c *resp.Command, args [][]byte, keys []resp.KeyRef) Verdict {
+	if at, ok := s.databases.allow(in.db, c, args); !ok {
 		return Verdict{NoDatabase, at}
 	}
 	if !s.allowsCommand(c, args) {
 		return Verdict{Reason: NoCommand}
 	}
 	for _, k := range keys {
-		if !s.allowsKey(args[k.Pos], needs(k.Flags)) {
+		if !s.allowsKey(in, args[k.Pos], needs(k.Flags)) {
 			return Verdict{NoKey, k.Pos}
 		}
 	}
@@ -103,8 +110,8 @@ func (s *selector) allowsCommand(c *resp.Command, args [][]byte) bool {
 // allowsKey reports whether a single pattern matches the key and grants all that is needed.
 //
 // The change feed names the keys of all databases. A selector that may not read all of them needs a pattern that spells out the feed's prefix.
-func (s *selector) allowsKey(key []byte, needed access) bool {
-	anyPattern := !outbox.IsStream(key) || s.readsAllKeys() && s.databases.hasAll()
+func (s *selector) allowsKey(in Scope, key []byte, needed access) bool {
+	anyPattern := !in.feed || !outbox.IsStream(key) || s.readsAllKeys() && s.databases.hasAll()
 	return s.allKeys && anyPattern || slices.ContainsFunc(s.keys, func(k keyPattern) bool {
 		return k.access&needed == needed && (anyPattern || outbox.IsStream(k.pattern)) && matches(k.pattern, key)
 	})
@@ -181,7 +188,7 @@ func (r *Rights) ReadsAllKeys(c *resp.Command, args [][]byte) bool {
 func (in Scope) readsAllKeys(c *resp.Command, args [][]byte) bool {
 	keys := appendKeys(nil, c, args)
 	for s := range in.rights.selectors {
-		if s.databases.has(in.db) && s.readsAllKeys() && s.check(in.db, c, args, keys).Reason == Allowed {
+		if s.databases.has(in.db) && s.readsAllKeys() && s.check(in, c, args, keys).Reason == Allowed {
 			return true
 		}
 	}
@@ -191,7 +198,7 @@ func (in Scope) readsAllKeys(c *resp.Command, args [][]byte) bool {
 // MayReadKey reports whether one selector allows both reading a key and one of the commands.
 func (in Scope) MayReadKey(key []byte, with []*resp.Command) bool {
 	for s := range in.rights.selectors {
-		if s.databases.has(in.db) && s.allowsKey(key, read) && s.allowsOneOf(with) {
+		if s.databases.has(in.db) && s.allowsKey(in, key, read) && s.allowsOneOf(with) {
 			return true
 		}
 	}
