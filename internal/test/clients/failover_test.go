@@ -66,7 +66,7 @@ func TestFailover(t *testing.T) {
 			}
 		})
 		if same := rondo[redisPrimaries]; same != nil {
-			t.Log("for docs/clients.md:\n" + comparisonTable(libraries, same, control.clients))
+			t.Log("for docs/benchmarks.md:\n" + comparisonTable(libraries, same, control.clients))
 		}
 	})
 }

@@ -39,7 +39,7 @@ func faultList(tr *traffic) string {
 	return b.String()
 }
 
-// comparisonTable is the table of docs/clients.md. A row covers all clients of a library.
+// comparisonTable is the table of docs/benchmarks.md. A row covers all clients of a library.
 func comparisonTable(libraries []library, rondo, control []*loadClient) string {
 	rows := [][]string{{"Library", "Kill: Rondo", "Kill: Redis Cluster", "Other events: Rondo", "Other events: Redis Cluster"}}
 	for _, l := range libraries {
