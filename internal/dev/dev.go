@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/dev/memshare"
@@ -71,7 +70,7 @@ const clusterFile = "cluster.json"
 
 // Run runs a cluster until ctx ends.
 func Run(ctx context.Context, o Options) (err error) {
-	runtime.LockOSThread() // see proc.Options.OnParentDeath
+	runtime.LockOSThread() // see OnParentDeath in supervisor.start
 	defer runtime.UnlockOSThread()
 	if o.Dir == "" {
 		o.temporary, o.joinable = true, o.Port != 0
@@ -99,7 +98,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return errors.Join(err, s.stop())
 	}
-	if err := c.formed(ctx, s); err != nil {
+	if err := s.await(ctx, "formed", c.Nodes, checkReady); err != nil {
 		return errors.Join(err, s.stop())
 	}
 	if err := c.announce(o.Out, o.JSON, o.temporary); err != nil {
@@ -243,25 +242,10 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	}
 }
 
-// formed waits until every node serves.
-func (c *Cluster) formed(ctx context.Context, s *supervisor) error {
-	ctx, cancel := context.WithTimeout(ctx, formTimeout)
-	defer cancel()
-	t := time.NewTicker(20 * time.Millisecond)
-	defer t.Stop()
-	for i := range c.Nodes {
-		for _, err := (adminapi.Client{Addr: c.Nodes[i].Admin}).Get(ctx, "/readyz"); err != nil; _, err = (adminapi.Client{Addr: c.Nodes[i].Admin}).Get(ctx, "/readyz") {
-			select {
-			case <-ctx.Done():
-				return fmt.Errorf("the cluster is not formed: node %d: %w; see %s", i+1, err, c.Nodes[i].Log)
-			case end := <-s.ends:
-				s.running[end.at] = nil
-				return fmt.Errorf("node %d ended: %s", end.at+1, proc.Tail(c.Nodes[end.at].Log, 1))
-			case <-t.C:
-			}
-		}
-	}
-	return nil
+// checkReady returns why the node does not serve.
+func checkReady(ctx context.Context, n Node) error {
+	_, err := adminapi.Client{Addr: n.Admin}.Get(ctx, "/readyz")
+	return err
 }
 
 // announce prints where to connect and what to try.

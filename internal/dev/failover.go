@@ -34,7 +34,7 @@ func (s *supervisor) failover(ctx context.Context) (err error) {
 		if err := s.killAndRestart(ctx, victim, l); err != nil {
 			return err
 		}
-		return awaitHealthy(ctx, nodes)
+		return s.await(ctx, "healthy", nodes, checkHealthy)
 	})
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func (s *supervisor) failoverNodes(ctx context.Context) ([]Node, error) {
 		return nil, fmt.Errorf("each key has only %s, so a kill would leave no majority: start a new cluster with --nodes 3 --replicas 3",
 			adminapi.Count(ring.Replicas, "replica", "replicas"))
 	}
-	return up, awaitHealthy(ctx, up)
+	return up, s.await(ctx, "healthy", up, checkHealthy)
 }
 
 func (s *supervisor) killAndRestart(ctx context.Context, n Node, l *load) error {
@@ -103,26 +103,13 @@ func (s *supervisor) killAndRestart(ctx context.Context, n Node, l *load) error 
 	return nil
 }
 
-// awaitHealthy waits until each node reports a healthy cluster.
-func awaitHealthy(ctx context.Context, nodes []Node) error {
-	deadline := time.Now().Add(formTimeout)
-	for len(nodes) > 0 {
-		ring, err := nodes[0].ring(ctx)
-		if err == nil && ring.Health.Settled() {
-			nodes = nodes[1:]
-			continue
-		}
-		if err == nil {
-			err = errors.New(strings.Join(ring.Health.Reasons, " "))
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("the cluster is not healthy after %v: %w", formTimeout, err)
-		}
-		if err := sleep.For(ctx, 100*time.Millisecond); err != nil {
-			return err
-		}
+// checkHealthy returns why the node does not report a healthy cluster.
+func checkHealthy(ctx context.Context, n Node) error {
+	ring, err := n.ring(ctx)
+	if err != nil || ring.Health.Settled() {
+		return err
 	}
-	return nil
+	return errors.New(strings.Join(ring.Health.Reasons, " "))
 }
 
 func (n *Node) ring(ctx context.Context) (ring adminapi.Ring, err error) {

@@ -65,7 +65,7 @@ func (l *load) write(ctx context.Context, stop <-chan struct{}) error {
 		key, start := fmt.Sprint(prefix, len(l.keys)), time.Now()
 		l.keys = append(l.keys, key)
 		err := l.retry(ctx, func(c *endpoint.Client) error { return c.Set(ctx, key, key, keyTTL).Err() })
-		if endpoint.Refused(err) {
+		if endpoint.Refused(err) { // nothing was stored, and close would only repeat this error
 			l.keys = l.keys[:len(l.keys)-1]
 		}
 		if err != nil {

@@ -70,17 +70,26 @@ func (s *supervisor) follow(ctx context.Context, in io.Reader) {
 		case e := <-s.ends:
 			s.ended(e)
 		case line := <-lines:
-			if !strings.EqualFold(strings.TrimSpace(line), "failover") {
-				s.restartEnded()
-				continue
-			}
-			err := s.failover(ctx)
-			if err == nil {
-				s.say("Deleted the demo's keys.")
-			} else if ctx.Err() == nil {
-				s.say("failover: %v", err)
-			}
+			s.run(ctx, line)
 		}
+	}
+}
+
+// run runs a line that the user has typed.
+func (s *supervisor) run(ctx context.Context, line string) {
+	switch strings.ToLower(strings.TrimSpace(line)) {
+	case "":
+		s.restartEnded()
+	case "failover":
+		err := s.failover(ctx)
+		if err == nil {
+			s.say("Deleted the demo's keys.")
+		} else if ctx.Err() == nil {
+			s.say("failover: %v", err)
+		}
+	default:
+		s.restartEnded()
+		s.say("%q is not a command. Type failover, or press Enter to restart killed nodes.", line)
 	}
 }
 
@@ -105,15 +114,36 @@ func readLines(ctx context.Context, in io.Reader, lines chan<- string) {
 	}
 }
 
-func (s *supervisor) ended(e end) {
+// await repeats a check until each node has passed it. It fails at once if any node ends. state names the result in the error.
+func (s *supervisor) await(ctx context.Context, state string, nodes []Node, check func(context.Context, Node) error) error {
+	ctx, cancel := context.WithTimeout(ctx, formTimeout)
+	defer cancel()
+	for _, n := range nodes {
+		for err := check(ctx, n); err != nil; err = check(ctx, n) {
+			select {
+			case <-ctx.Done():
+				return fmt.Errorf("the cluster is not %s: node %d: %w; see %s", state, n.Number, err, n.Log)
+			case e := <-s.ends:
+				return s.noteEnd(e)
+			case <-time.After(50 * time.Millisecond):
+			}
+		}
+	}
+	return nil
+}
+
+// noteEnd records that a node has ended, and returns the reason.
+func (s *supervisor) noteEnd(e end) error {
 	s.running[e.at] = nil
 	n := s.cluster.Nodes[e.at]
 	why := e.state
 	if strings.HasPrefix(why, "exit") {
 		why += ": " + proc.Tail(n.Log, 1)
 	}
-	s.say("node %d ended (%s). Enter starts it again.", n.Number, why)
+	return fmt.Errorf("node %d ended (%s)", n.Number, why)
 }
+
+func (s *supervisor) ended(e end) { s.say("%v. Enter starts it again.", s.noteEnd(e)) }
 
 func (s *supervisor) restartEnded() {
 	for i, child := range s.running {

@@ -210,6 +210,22 @@ func TestDevFailover(t *testing.T) {
 	s.shows("^node 2 runs again")
 }
 
+// The demo reports a node that dies meanwhile, and does not wait for that node.
+func TestDevFailoverNoticesAnotherDeath(t *testing.T) {
+	t.Parallel()
+	s := newDevSession(t)
+	s.enter("failvoer")
+	s.shows(`^"failvoer" is not a command`)
+	s.enter(" Failover\r")
+	s.shows("^A client writes", "^Killed node3")
+	if err := syscall.Kill(s.Nodes[1].PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	s.shows("^Restarted node3", `^failover: node 2 ended \(signal: killed\)$`)
+	s.enter("")
+	s.shows("^node 2 runs again")
+}
+
 func TestDevFailoverNeedsMajority(t *testing.T) {
 	t.Parallel()
 	for flag, want := range map[string]string{"--nodes=1": "1 replica", "--nodes=2": "2 replicas", "--replicas=1": "1 replica"} {
