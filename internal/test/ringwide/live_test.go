@@ -21,7 +21,8 @@ type checks map[string]func(*trial)
 func TestEveryLiveSettingHasACheck(t *testing.T) {
 	all := standaloneChecks()
 	maps.Copy(all, clusterChecks())
-	// These need a node that joins, a cluster without repairs, a client on another machine, a small disk, a storage tier, and an import.
+	// These need a node that joins, a cluster without repairs, a client on another machine, a small disk, a storage tier, an import,
+	// a backup repository, and a reader of the feed.
 	elsewhere := map[string]struct{ file, test string }{
 		"transfer.rate":    {"settings_test.go", "TestSettings"},
 		"repair.interval":  {"settings_test.go", "TestRepairsBeginWithoutRestart"},
@@ -29,6 +30,11 @@ func TestEveryLiveSettingHasACheck(t *testing.T) {
 		"disk.reserve":     {"../fulldisk/commands_linux_test.go", "TestCommands"},
 		"tier.local-bytes": {"../tiers/owners_test.go", "TestCopiedDirectory"},
 		"import.mode":      {"../migrate/merge_test.go", "TestExclusiveImportsAndMergesKeepApart"},
+
+		"backup.continuous": {"../backups/ending_test.go", "TestArchiveKeepsTheLastWrites"},
+	}
+	for _, name := range []string{"feed.db", "feed.prefixes", "feed.events", "feed.keep", "feed.streams", "outbox.max-bytes"} {
+		elsewhere[name] = struct{ file, test string }{"../manual/feed_test.go", "TestFeedOnCluster"}
 	}
 	for _, row := range conf.Settings() {
 		if !row.Runtime || row.Inert || all[row.Name] != nil {
