@@ -98,7 +98,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return errors.Join(err, s.stop())
 	}
-	if err := s.await(ctx, "formed", c.Nodes, checkReady); err != nil {
+	if err := s.awaitFormed(ctx); err != nil {
 		return errors.Join(err, s.stop())
 	}
 	if err := c.announce(o.Out, o.JSON, o.temporary); err != nil {
@@ -242,10 +242,14 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	}
 }
 
-// checkReady returns why the node does not serve.
-func checkReady(ctx context.Context, n Node) error {
-	_, err := adminapi.Client{Addr: n.Admin}.Get(ctx, "/readyz")
-	return err
+// awaitFormed waits until every node serves.
+func (s *supervisor) awaitFormed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, formTimeout)
+	defer cancel()
+	return s.await(ctx, "formed", s.cluster.Nodes, func(ctx context.Context, n Node) error {
+		_, err := adminapi.Client{Addr: n.Admin}.Get(ctx, "/readyz")
+		return err
+	})
 }
 
 // announce prints where to connect and what to try.

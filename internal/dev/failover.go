@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -26,15 +27,17 @@ func (s *supervisor) failover(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	l := newLoad(nodes)
+	// The nodes take turns, because the cluster avoids a node that fails often. The first node is spared, because the user has the address of its console.
+	at := len(nodes) - 1 - s.demos%(len(nodes)-1)
+	s.demos++
+	victim, l := nodes[at], newLoad(slices.Concat(nodes[at:], nodes[:at]))
 	defer func() { err = errors.Join(err, l.close(ctx)) }()
-	victim := nodes[0]
 	s.say("A client writes new keys through %s. After an error, it tries the next node.", victim.name())
 	err = l.during(ctx, func(ctx context.Context) error {
 		if err := s.killAndRestart(ctx, victim, l); err != nil {
 			return err
 		}
-		return s.await(ctx, "healthy", nodes, checkHealthy)
+		return s.awaitHealthy(ctx, nodes)
 	})
 	if err != nil {
 		return err
@@ -51,11 +54,10 @@ func (s *supervisor) failover(ctx context.Context) (err error) {
 	return nil
 }
 
-// failoverNodes returns the running nodes, last node first, once the cluster can survive a kill.
-// The first node is not killed, because the user has the address of its console.
+// failoverNodes returns the running nodes, once the cluster can survive a kill.
 func (s *supervisor) failoverNodes(ctx context.Context) ([]Node, error) {
 	var up, down []Node
-	for i, n := range slices.Backward(s.cluster.Nodes) {
+	for i, n := range s.cluster.Nodes {
 		if s.running[i] == nil {
 			down = append(down, n)
 		} else {
@@ -65,7 +67,7 @@ func (s *supervisor) failoverNodes(ctx context.Context) ([]Node, error) {
 	if len(up) == 0 {
 		return nil, errors.New("all nodes are down: press Enter to restart them, and try again")
 	}
-	ring, err := up[len(up)-1].ring(ctx)
+	ring, err := up[0].ring(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +80,7 @@ func (s *supervisor) failoverNodes(ctx context.Context) ([]Node, error) {
 		return nil, fmt.Errorf("each key has only %s, so a kill would leave no majority: start a new cluster with --nodes 3 --replicas 3",
 			adminapi.Count(ring.Replicas, "replica", "replicas"))
 	}
-	return up, s.await(ctx, "healthy", up, checkHealthy)
+	return up, s.awaitHealthy(ctx, up)
 }
 
 func (s *supervisor) killAndRestart(ctx context.Context, n Node, l *load) error {
@@ -103,13 +105,25 @@ func (s *supervisor) killAndRestart(ctx context.Context, n Node, l *load) error 
 	return nil
 }
 
-// checkHealthy returns why the node does not report a healthy cluster.
-func checkHealthy(ctx context.Context, n Node) error {
-	ring, err := n.ring(ctx)
-	if err != nil || ring.Health.Settled() {
-		return err
-	}
-	return errors.New(strings.Join(ring.Health.Reasons, " "))
+// awaitHealthy waits until each node reports a healthy cluster. The first node has seen all kills, so it knows which node is avoided.
+func (s *supervisor) awaitHealthy(ctx context.Context, nodes []Node) error {
+	longestHold := gossip.DefaultHoldDown().Max
+	ctx, cancel := context.WithTimeout(ctx, formTimeout+longestHold)
+	defer cancel()
+	explained := false
+	return s.await(ctx, "healthy", nodes, func(ctx context.Context, n Node) error {
+		ring, err := n.ring(ctx)
+		if err != nil || ring.Health.Settled() {
+			return err
+		}
+		for _, m := range ring.Members {
+			if m.Doubt == gossip.Flapping.String() && !explained {
+				explained = true
+				s.say("%s has failed several times, so the cluster avoids it for up to %.0f seconds. Waiting ...", m.Name, longestHold.Seconds())
+			}
+		}
+		return errors.New(strings.Join(ring.Health.Reasons, " "))
+	})
 }
 
 func (n *Node) ring(ctx context.Context) (ring adminapi.Ring, err error) {

@@ -24,6 +24,7 @@ type supervisor struct {
 	cluster *Cluster
 	running []*proc.Process // nil for a node that has ended
 	ends    chan end
+	demos   int // how often failover has chosen a node
 
 	messages io.Writer
 }
@@ -114,10 +115,8 @@ func readLines(ctx context.Context, in io.Reader, lines chan<- string) {
 	}
 }
 
-// await repeats a check until each node has passed it. It fails at once if any node ends. state names the result in the error.
+// await repeats a check until each node has passed it. It fails when ctx or any node ends. state names the result in the error.
 func (s *supervisor) await(ctx context.Context, state string, nodes []Node, check func(context.Context, Node) error) error {
-	ctx, cancel := context.WithTimeout(ctx, formTimeout)
-	defer cancel()
 	for _, n := range nodes {
 		for err := check(ctx, n); err != nil; err = check(ctx, n) {
 			select {

@@ -135,7 +135,7 @@ func (im *importer) checkSharing(mode conf.ImportMode, resumed bool) error {
 		if mode == "" { // this user may not learn which server the target is
 			advice += ", or resume the merge as the user that began it"
 		}
-		return fmt.Errorf("%s holds a merge into another target, or into data that was replaced since: %s", im.StateDir, advice)
+		return fmt.Errorf("the directory %s holds a merge into another target, or into data that was replaced since: %s", im.StateDir, advice)
 	}
 	return nil
 }

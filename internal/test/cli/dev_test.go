@@ -192,7 +192,7 @@ func TestDevFailover(t *testing.T) {
 	})
 	replies("DEL "+prefix+"0", ":")
 	replies("SET "+prefix+"1 wrong", "+OK")
-	s.shows("^Killed", "^Restarted", "is healthy", "acknowledged, 2 missing", "^failover: .* missing, such as "+prefix+"0$")
+	s.shows("^Killed node2", "^Restarted", "is healthy", "acknowledged, 2 missing", "^failover: .* missing, such as "+prefix+"0$")
 
 	s.enter("failover")
 	s.shows("^A client writes", "^Killed")
