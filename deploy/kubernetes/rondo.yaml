@@ -386,4 +386,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 679f250631aedaa8
+# Checksum: 8db2faa7a61e6be7
