@@ -11,7 +11,6 @@ import (
 )
 
 // echo is a ping for distant members. memberlist's ping drops an answer after probeTimeout, but the answer to an echo counts when it arrives.
-// Releases up to 0.6 ignore both packets.
 //
 //	version u8 = 1 | kind u8: 3 question, 4 answer | member u64 | incarnation u64 | sent i64 | the asker's gossip address
 type echo struct {

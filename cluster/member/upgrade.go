@@ -53,7 +53,7 @@ func (u *upgrade) loadLevel(store Store, log *slog.Logger) error {
 
 // FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
 //
-// A restore changes the node's id, so level 7 does not pass to a cluster that may run release 0.6.
+// A restore changes the node's id, so level 8 does not pass to a cluster that may run release 0.7.
 func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	b, err := store.LoadState(levelState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
@@ -68,7 +68,7 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	case level < wire.FeatureLevel4:
 		return 0, nil
 	case id != self:
-		return min(level, wire.FeatureLevel6), nil
+		return min(level, wire.FeatureLevel7), nil
 	}
 	return min(level, wire.OwnFeatureLevel), nil
 }
@@ -123,7 +123,7 @@ func (u *upgrade) checkLevel() {
 	}
 }
 
-// finishFor limits how long a starting node waits for members of release 0.6 to finish their upgrade. They may only have lacked its hello.
+// finishFor limits how long a starting node waits for members of release 0.7 to finish their upgrade. They may only have lacked its hello.
 const finishFor = 10 * time.Second
 
 // releases is what the handshakes have shown about the other members that are running.
@@ -172,6 +172,6 @@ func (r releases) check() error {
 	if len(refused) == 0 {
 		refused, reason = r.unfinished, peer.ErrUnfinished
 	}
-	return fmt.Errorf("this node cannot be upgraded yet, and its data is intact. Stop no further node: start release 0.6 on this node now. "+
+	return fmt.Errorf("this node cannot be upgraded yet, and its data is intact. Stop no further node: start release 0.7 on this node now. "+
 		"Or stop all nodes, and then start this release on every node. It cannot work with node %s: %w", HexID(refused[0]), reason)
 }

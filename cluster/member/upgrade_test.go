@@ -43,7 +43,7 @@ func (s levelStore) Identity() (object.NodeID, object.Incarnation, object.Secret
 func (s levelStore) LoadState(string) ([]byte, error) { return s.saved, nil }
 
 func TestRecordedLevelAfterARestore(t *testing.T) {
-	for _, c := range []struct{ recorded, own, restored wire.FeatureLevel }{{3, 0, 0}, {4, 4, 4}, {5, 5, 5}, {6, 6, 6}, {7, 7, 6}, {99, wire.OwnFeatureLevel, 6}} {
+	for _, c := range []struct{ recorded, own, restored wire.FeatureLevel }{{3, 0, 0}, {4, 4, 4}, {5, 5, 5}, {6, 6, 6}, {7, 7, 7}, {8, 8, 7}, {99, wire.OwnFeatureLevel, 7}} {
 		record := (&upgrade{store: levelStore{id: 1}}).record(c.recorded)
 		own, errOwn := FeatureLevelOf(levelStore{id: 1, saved: record})
 		restored, errRestored := FeatureLevelOf(levelStore{id: 2, saved: record})

@@ -224,14 +224,16 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		{"0.4-finished", wire.FeatureLevel4, ErrTooOld},
 		{"0.5-finished", 0, ErrTooOld},
 		{"0.5-finished", wire.FeatureLevel5, ErrTooOld},
-		{"0.6-without-record", 0, ErrUnfinished},
-		{"0.6-with-level-5", wire.FeatureLevel5, ErrUnfinished},
-		{"0.6-without-record", wire.FeatureLevel6, nil},
-		{"0.6-with-level-5", wire.FeatureLevel6, nil},
-		{"0.6-finished", 0, nil},
-		{"0.6-finished", wire.FeatureLevel6, nil},
-		{"0.6-finished", wire.FeatureLevel7, errOutdated},
-		{"0.6-without-record", wire.FeatureLevel7, errOutdated},
+		{"0.6-finished", 0, ErrTooOld},
+		{"0.6-finished", wire.FeatureLevel6, ErrTooOld},
+		{"0.7-without-record", 0, ErrUnfinished},
+		{"0.7-with-level-6", wire.FeatureLevel6, ErrUnfinished},
+		{"0.7-without-record", wire.FeatureLevel7, nil},
+		{"0.7-with-level-6", wire.FeatureLevel7, nil},
+		{"0.7-finished", 0, nil},
+		{"0.7-finished", wire.FeatureLevel7, nil},
+		{"0.7-finished", wire.FeatureLevel8, errOutdated},
+		{"0.7-without-record", wire.FeatureLevel8, errOutdated},
 	} {
 		start := func(t *testing.T, own net.Listener, peer string) (*node, logLines) {
 			lines := make(logLines, 100)
@@ -242,7 +244,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		}
 		check := func(t *testing.T, n *node, lines logLines) {
 			if c.want == nil {
-				wantLevel(t, n, wire.FeatureLevel6)
+				wantLevel(t, n, wire.FeatureLevel7)
 				return
 			}
 			select {

@@ -19,13 +19,15 @@ const (
 	// FeatureLevel5 sends a copy of a forwarded write's messages and keyspace events through its client's node. It needs all members.
 	// It is the level of release 0.5.
 	FeatureLevel5 FeatureLevel = 5
-	// FeatureLevel6 has batch frames, sums of elements, detached JSON markers and rules for databases. It is the level of release 0.6,
-	// and the lowest that gets a link.
+	// FeatureLevel6 has batch frames, sums of elements, detached JSON markers and rules for databases. It is the level of release 0.6.
 	FeatureLevel6 FeatureLevel = 6
-	// FeatureLevel7 has the additions after release 0.6, such as narrow eras. A node of this level uses the forms of level 6 from its start.
+	// FeatureLevel7 has narrow eras, the records of the outbox, and tracked keys. It is the level of release 0.7, and the lowest that
+	// gets a link.
 	FeatureLevel7 FeatureLevel = 7
+	// FeatureLevel8 has the additions after release 0.7. A node of this level uses the forms of level 7 from its start.
+	FeatureLevel8 FeatureLevel = 8
 	// OwnFeatureLevel is the level of this build.
-	OwnFeatureLevel = FeatureLevel7
+	OwnFeatureLevel = FeatureLevel8
 )
 
 // CommonLevel returns a level that every member of a cluster has. It never falls, and must not block. nil stands for OwnFeatureLevel.
