@@ -10,12 +10,14 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/internal/stdx/dial"
 )
 
 const (
-	maxTries      = 4 // under way at once for dead neighbours, and as many for other targets, which may all be behind a cut link
-	maxPerName    = 8 // addresses of one DNS name, chosen at random
-	lookupTimeout = 2 * time.Second
+	maxTries     = 4 // under way at once for each kind of target
+	maxPerName   = 8 // addresses of one DNS name, chosen at random
+	reachTimeout = 2 * time.Second
 
 	tryFirst     = 200 * time.Millisecond
 	tryAlone     = 5 * time.Second  // the longest pause while this node knows no other node
@@ -23,11 +25,21 @@ const (
 	tryDeadFirst = time.Second      // memberlist forgets dead members; without these tries a long cut would never heal
 )
 
+// targetKind keeps the tries of targets that may all hang from delaying the other tries.
+type targetKind uint8
+
+const (
+	otherTarget targetKind = iota // may be behind a cut link
+	nearTarget                    // a dead member of this datacenter
+	namedTarget                   // needs a name server
+	targetKinds
+)
+
 // target is an address to be tried: a seed, or that of a member that died.
 type target struct {
 	addr   string
 	seed   bool
-	near   bool // a dead member of this datacenter
+	kind   targetKind
 	next   time.Time
 	pause  time.Duration
 	misses int
@@ -39,9 +51,12 @@ func (g *Gossip) joinLoop() {
 	targets := map[string]*target{}
 	for _, s := range g.seeds {
 		targets[s] = &target{addr: s, seed: true, pause: tryFirst}
+		if _, err := netip.ParseAddrPort(s); err != nil {
+			targets[s].kind = namedTarget
+		}
 	}
-	results := make(chan result, 2*maxTries)
-	running := map[bool]int{} // by target.near
+	results := make(chan result, targetKinds*maxTries)
+	var running [targetKinds]int
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -49,7 +64,7 @@ func (g *Gossip) joinLoop() {
 		case <-g.look:
 		case <-timer.C:
 		case r := <-results:
-			running[r.t.near]--
+			running[r.t.kind]--
 			g.tried(r)
 		case <-g.failed:
 			return
@@ -64,9 +79,9 @@ func (g *Gossip) joinLoop() {
 			case t.busy:
 			case t.next.After(now):
 				wake = sooner(wake, t.next)
-			case running[t.near] < maxTries:
+			case running[t.kind] < maxTries:
 				t.busy = true
-				running[t.near]++
+				running[t.kind]++
 				g.wg.Go(func() { results <- result{t, g.try(t.addr)} })
 			}
 		}
@@ -91,7 +106,10 @@ func (g *Gossip) collectDead(now time.Time, targets map[string]*target) {
 		name := nodeName(e.id) // never that of a seed, which has a port
 		dead[name] = true
 		if targets[name] == nil {
-			targets[name] = &target{addr: e.addr, near: g.table.near(e.id), next: now.Add(jitter(tryDeadFirst)), pause: tryDeadFirst}
+			targets[name] = &target{addr: e.addr, next: now.Add(jitter(tryDeadFirst)), pause: tryDeadFirst}
+			if g.table.near(e.id) {
+				targets[name].kind = nearTarget
+			}
 		}
 	}
 	for name, t := range targets {
@@ -139,9 +157,7 @@ var errOnlySelf = errors.New("gossip: no other node there")
 
 // try exchanges state with the node at an address, unless a member that is up has this address.
 func (g *Gossip) try(addr string) error {
-	ctx, cancel := context.WithTimeout(g.ctx, lookupTimeout)
-	addrs, err := lookup(ctx, addr)
-	cancel()
+	addrs, err := lookup(g.ctx, addr)
 	if err != nil {
 		return err
 	}
@@ -199,7 +215,7 @@ func (g *Gossip) ReachedSeeds() []string {
 
 // reach returns why no connection to an address is possible.
 func (g *Gossip) reach(addr string) error {
-	d := net.Dialer{Timeout: lookupTimeout}
+	d := net.Dialer{Timeout: reachTimeout}
 	conn, err := d.DialContext(g.ctx, "tcp", addr)
 	if err == nil {
 		err = conn.Close()
@@ -233,14 +249,14 @@ func lookup(ctx context.Context, addr string) ([]netip.AddrPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip: seed %q: %w", addr, err)
 	}
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	ips, err := dial.Lookup(ctx, host)
 	if err != nil {
 		return nil, fmt.Errorf("gossip: seed %q: %w", addr, err)
 	}
 	rand.Shuffle(len(ips), func(i, j int) { ips[i], ips[j] = ips[j], ips[i] })
 	var found []netip.AddrPort
 	for _, ip := range ips[:min(len(ips), maxPerName)] {
-		found = append(found, netip.AddrPortFrom(ip.Unmap(), port))
+		found = append(found, netip.AddrPortFrom(ip, port))
 	}
 	return found, nil
 }

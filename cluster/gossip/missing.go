@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"encoding/binary"
+	"net/netip"
 
 	"github.com/hashicorp/memberlist"
 
@@ -23,8 +24,11 @@ const (
 )
 
 // ReportMissing sends one packet to the last known gossip address of a member, in case another node runs there now. The packet may be lost.
-// If the address is a name, the call waits for its lookup.
+// A name gets no packet, because the call would wait for its lookup.
 func (g *Gossip) ReportMissing(member object.NodeID, addr string) {
+	if _, err := netip.ParseAddrPort(addr); err != nil {
+		return
+	}
 	packet := binary.BigEndian.AppendUint64([]byte{messageVersion, kindMissing}, uint64(member))
 	_ = g.ml.SendToAddress(memberlist.Address{Addr: addr}, append(packet, g.addr...)) // the caller repeats it
 }

@@ -9,37 +9,30 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/internal/stdx/dial"
 )
 
 // lookup resolves the founders to addresses in the form that gossip uses. The zero address stands for a name that does not
 // resolve now.
 func lookup(ctx context.Context, c founding.Charter) []netip.AddrPort {
 	out := make([]netip.AddrPort, len(c.Founders))
+	var lookups sync.WaitGroup
 	for i, f := range c.Founders {
-		host, port, err := net.SplitHostPort(f)
-		if err != nil {
-			continue
-		}
+		host, port, _ := net.SplitHostPort(f)
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil {
 			continue
 		}
-		ip, err := netip.ParseAddr(host)
-		if err != nil {
-			// The first IPv4 address, as net.Dial and gossip prefer it.
-			ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-			if err != nil || len(ips) == 0 {
-				continue
+		lookups.Go(func() {
+			if ips, err := dial.Lookup(ctx, host); err == nil {
+				out[i] = netip.AddrPortFrom(ips[0], uint16(n))
 			}
-			ip = ips[0]
-			if at := slices.IndexFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() }); at >= 0 {
-				ip = ips[at]
-			}
-		}
-		out[i] = netip.AddrPortFrom(ip.Unmap(), uint16(n))
+		})
 	}
+	lookups.Wait()
 	return out
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/stdx/dial"
 )
 
 const (
@@ -99,8 +100,8 @@ func (o Options) credentials(ctx context.Context, transport *http.Transport) (*c
 func (o Options) transport() (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
-		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, addr)
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			c, err := dial.Within(ctx, addr, dialTimeout)
 			if err != nil {
 				return nil, err
 			}

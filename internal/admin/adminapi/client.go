@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/stdx/dial"
 )
 
 // DefaultAddr is the admin address of a node with default settings.
@@ -47,11 +49,13 @@ type Client struct {
 	// Fallback is a second login, for requests that the node forbids with User and Password. It may be nil.
 	Fallback *url.Userinfo
 
-	found *atomic.Pointer[url.URL] // see Remembering; may be nil
+	found  *atomic.Pointer[url.URL] // see Remembering; may be nil
+	dialer *dial.Dialer             // see prepared; may be nil
 }
 
 // Get returns the body of a page. The path may end with a query.
 func (c Client) Get(ctx context.Context, path string) ([]byte, error) {
+	c = c.prepared(ctx)
 	ctx, cancel := context.WithTimeout(ctx, getTimeout)
 	defer cancel()
 	r, err := c.send(ctx, http.MethodGet, path, nil)
@@ -71,6 +75,7 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	if _, backup := request.(BackupRequest); backup {
 		timeout += CompactTimeout
 	}
+	c = c.prepared(ctx)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	r, err := c.send(ctx, http.MethodPost, path, text)
@@ -209,16 +214,30 @@ func (c Client) URL() (url.URL, error) {
 	return url.URL{Scheme: scheme, Host: addr}, nil
 }
 
+// prepared returns a client that has looked up the node's name, so that a slow name server uses up no time limit.
+func (c Client) prepared(ctx context.Context) Client {
+	if u, err := c.URL(); err == nil && c.dialer == nil {
+		c.dialer = new(dial.Prepare(ctx, u.Host))
+	}
+	return c
+}
+
+func (c Client) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	return cmp.Or(c.dialer, new(dial.Dialer)).DialContext(ctx, network, addr)
+}
+
 func (c Client) httpClient(u url.URL) (*http.Client, error) {
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: c.dial, DisableKeepAlives: true}
 	if u.Scheme == "http" {
-		return http.DefaultClient, nil
+		return &http.Client{Transport: transport}, nil
 	}
 	config, err := c.Trust.config(u.Hostname())
 	if err != nil {
 		return nil, err
 	}
+	transport.TLSClientConfig = config
 	return &http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true},
+		Transport: transport,
 		// A redirect could lead to plain HTTP.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}, nil
@@ -277,6 +296,7 @@ func (c Client) Activity(ctx context.Context) (a Activity, err error) {
 }
 
 func (c Client) read(ctx context.Context, path string, body []byte, into any) error {
+	c = c.prepared(ctx)
 	ctx, cancel := context.WithTimeout(ctx, getTimeout)
 	defer cancel()
 	switch r, err := c.send(ctx, http.MethodGet, path, body); {

@@ -33,7 +33,7 @@ func (c Client) Locate(ctx context.Context) (url.URL, error) {
 	if err != nil || strings.HasPrefix(c.Addr, u.Scheme+"://") || c.Addr == DefaultAddr {
 		return u, err
 	}
-	if u.Host, err = c.findAdmin(ctx, u); err != nil {
+	if u.Host, err = c.prepared(ctx).findAdmin(ctx, u); err != nil {
 		return url.URL{}, err
 	}
 	if c.found != nil {
@@ -44,7 +44,7 @@ func (c Client) Locate(ctx context.Context) (url.URL, error) {
 
 // findAdmin returns the admin address of the node that has a port at u.
 func (c Client) findAdmin(ctx context.Context, u url.URL) (string, error) {
-	p, err := probe(ctx, u.Host)
+	p, err := c.probe(ctx, u.Host)
 	if err != nil {
 		if proxy, _ := http.ProxyFromEnvironment(&http.Request{URL: &u}); proxy != nil {
 			return u.Host, nil // only the proxy reaches the node
@@ -74,7 +74,7 @@ func (c Client) findAdmin(ctx context.Context, u url.URL) (string, error) {
 	if u.Scheme == "https" { // a proxy that takes only TLS
 		return u.Host, nil
 	}
-	if client, ok := clientPortOfPeer(ctx, u.Host); ok {
+	if client, ok := c.clientPortOfPeer(ctx, u.Host); ok {
 		return "", wrongAddress("--addr %s is a peer port. Give the node's client address, %s", c.Addr, client.addr)
 	}
 	return "", c.unreachable(errors.New("it does not answer as a client port or an admin port does"))
@@ -114,7 +114,7 @@ func (c Client) guessAdmin(ctx context.Context, scheme, client string) (admin st
 	for _, cluster := range []string{client, shift(client, -conf.ForwardOffset)} {
 		if cluster != client {
 			// Unless client is a forwarding port, the second guess would be the node's gossip port.
-			if p, err := probe(ctx, cluster); err != nil || p.kind != redisPort && p.kind != rondoPort {
+			if p, err := c.probe(ctx, cluster); err != nil || p.kind != redisPort && p.kind != rondoPort {
 				break
 			}
 		}
@@ -140,7 +140,7 @@ func sameNode(dialed, announced string) bool {
 
 // selfAt returns what the node with this admin address says of itself; the zero Node if another kind of server is there.
 func (c Client) selfAt(ctx context.Context, scheme, admin string) (Node, error) {
-	if p, err := probe(ctx, admin); err != nil || p.kind != httpPort {
+	if p, err := c.probe(ctx, admin); err != nil || p.kind != httpPort {
 		return Node{}, err
 	}
 	r, err := c.sendTo(ctx, url.URL{Scheme: scheme, Host: admin}, http.MethodGet, "/admin/nodes", nil)
@@ -156,19 +156,20 @@ func (c Client) selfAt(ctx context.Context, scheme, admin string) (Node, error) 
 // FindGossip returns the gossip address of the node that has a port at addr, and the node's id if addr is not that gossip address.
 // A *SetupError says that the node cannot be joined through addr.
 func FindGossip(ctx context.Context, addr string) (gossip string, id uint64, err error) {
-	p, err := probe(ctx, addr)
+	c := Client{Addr: addr}.prepared(ctx)
+	p, err := c.probe(ctx, addr)
 	if err != nil {
 		return "", 0, err
 	}
 	if p.kind == otherPort {
-		if client, ok := clientPortOfPeer(ctx, addr); ok {
+		if client, ok := c.clientPortOfPeer(ctx, addr); ok {
 			p = client
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, getTimeout)
 	defer cancel()
 	var self Node
-	switch c := (Client{Addr: addr}); p.kind {
+	switch p.kind {
 	case gossipPort, otherPort:
 		return addr, 0, nil
 	case rondoPort:

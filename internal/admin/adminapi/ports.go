@@ -51,10 +51,10 @@ type probed struct {
 const probeTimeout = 2 * time.Second
 
 // probe sends resp.PortsQuestion. An error means that nothing answers at addr now.
-func probe(ctx context.Context, addr string) (probed, error) {
+func (c Client) probe(ctx context.Context, addr string) (probed, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := c.dial(ctx, "tcp", addr)
 	if err != nil {
 		return probed{}, err
 	}
@@ -110,12 +110,12 @@ func shift(addr string, by int) string {
 }
 
 // clientPortOfPeer asks the client port that belongs to addr, if addr is a peer port at its default offset.
-func clientPortOfPeer(ctx context.Context, addr string) (probed, bool) {
+func (c Client) clientPortOfPeer(ctx context.Context, addr string) (probed, bool) {
 	client := shift(addr, -conf.PeerOffset)
 	if client == "" {
 		return probed{}, false
 	}
-	p, err := probe(ctx, client)
+	p, err := c.probe(ctx, client)
 	if err != nil || p.kind != rondoPort {
 		return p, false
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
+	"github.com/rondokv/rondo/internal/stdx/dial"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -127,11 +128,21 @@ func (e Endpoint) host() string {
 
 // Dial opens a connection, with TLS if the URL asks for it. It does not log in.
 func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
-	plain := &net.Dialer{Timeout: dialTimeout}
-	if e.tls == nil {
-		return plain.DialContext(ctx, "tcp", e.Addr)
+	d := dial.Prepare(ctx, e.Addr)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	plain, err := d.DialContext(ctx, "tcp", e.Addr)
+	if err != nil || e.tls == nil {
+		return plain, err
 	}
-	return (&tls.Dialer{NetDialer: plain, Config: e.tls}).DialContext(ctx, "tcp", e.Addr)
+	config := e.tls.Clone()
+	config.ServerName = cmp.Or(config.ServerName, e.host())
+	conn := tls.Client(plain, config)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = plain.Close() // the handshake's error says more
+		return nil, err
+	}
+	return conn, nil
 }
 
 // Client returns a new client for one database. The caller closes it.
