@@ -30,7 +30,8 @@ type ConflictError struct {
 }
 
 func (e *ConflictError) Error() string {
-	return fmt.Sprintf("gossip: node id %s is in use at %s (incarnation %d); this node at %s (incarnation %d) must not use it: was a data directory copied?",
+	return fmt.Sprintf("gossip: node id %s is in use at %s (incarnation %d); this node at %s (incarnation %d) must not use it: was a data directory copied? "+
+		"A copy for a staging cluster needs its own gossip-key",
 		nodeName(e.ID), e.Theirs, e.TheirsInc, e.Mine, e.MineInc)
 }
 

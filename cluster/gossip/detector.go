@@ -81,10 +81,11 @@ func newTable(self object.NodeID, hold HoldDown) *table {
 }
 
 // admits reports whether memberlist may take what it heard about a member. While the member is up, an older incarnation is a late
-// message or a second holder of the id, and is refused. Once it is dead, an older incarnation may be the rightful holder.
+// message or a second holder of the id, and is refused. Once it is dead, an older incarnation may be the rightful holder. So may the
+// life that has the link.
 func (t *table) admits(id object.NodeID, a *announcement) bool {
 	if e := t.entries[id]; e != nil {
-		return !e.swim || a.incarnation >= e.told.incarnation
+		return !e.swim || a.incarnation >= e.told.incarnation || a.incarnation == e.met
 	}
 	return len(t.entries) < maxMembers || t.oldestGone() != nil
 }

@@ -44,6 +44,13 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 	if err != nil {
 		return err
 	}
+	resolved, err := c.resolveOwn(ctx, advertise, c.met[id].Gossip, at)
+	if err == nil {
+		err = checkVacant(ctx, resolved)
+	}
+	if err != nil {
+		return err
+	}
 	peerHost, _, err := net.SplitHostPort(advertise)
 	if err != nil {
 		return fmt.Errorf("setting peer-advertise: %w", err)
@@ -74,7 +81,7 @@ func (c *State) Begin(ctx context.Context, at Here) error {
 	c.followRing(id)
 	c.finder = c.newSeedFinder(id, advertise)
 	c.gossip, err = gossip.Start(gossip.Options{
-		ID: id, Incarnation: inc, ClusterID: c.Charter.Name, Bind: c.Settings.Gossip, Advertise: advertise, Keys: c.Keys,
+		ID: id, Incarnation: inc, ClusterID: c.Charter.Name, Bind: c.Settings.Gossip, Advertise: resolved, Keys: c.Keys,
 		Seeds: c.seeds(id, advertise), Locate: c.finder.locate, Meta: c.meta, OnChange: func(gossip.View) { wake(c.poke) }, Logger: c.Logger,
 	})
 	return err
@@ -181,9 +188,8 @@ const (
 )
 
 // Meet waits until another node is heard, or for SettleFor. It runs before the node makes links, so that the copy of a data
-// directory learns that its id is in use. Otherwise peers would take the copy for a restart of the original, and refuse the
-// original from then on. News of other nodes may come with the very answer that reveals the conflict, so no node counts as heard
-// while the id is disputed.
+// directory learns that its id is in use before it takes clients. News of other nodes may come with the very answer that reveals the
+// conflict, so no node counts as heard while the id is disputed.
 func (c *State) Meet(ctx context.Context) error {
 	settle, done := context.WithTimeout(ctx, SettleFor)
 	defer done()

@@ -19,6 +19,9 @@ import (
 // ErrRolledBack is the reason to stop a node that was started from an old copy of its data directory.
 var ErrRolledBack = errors.New("is an old copy: the cluster has purged deleted keys since it was made, and this node would bring them back")
 
+// errStale is the reason to stop a node whose generation a peer has refused.
+var errStale = errors.New("is an old copy: this node has run from a newer data directory since the copy was made")
+
 // checkpointState is the name of the rollback.Record in the store.
 const checkpointState = "checkpoint"
 
@@ -38,6 +41,7 @@ type Guard struct {
 
 	wake       chan struct{} // there is a record to save
 	rolledBack atomic.Bool
+	stale      atomic.Bool // unlike rolledBack, this verdict is not stored
 
 	mu       sync.Mutex
 	detector *rollback.Detector // nil: the node is no member
@@ -71,13 +75,26 @@ func (g *Guard) start(e ring.Epoch) error {
 	return g.Err()
 }
 
-// Err returns an error that wraps ErrRolledBack if the node was found rolled back, and nil otherwise.
+// Err returns an error that wraps ErrRolledBack if the node was found rolled back, another error if a peer has refused its
+// generation, and nil otherwise.
 func (g *Guard) Err() error {
-	if !g.rolledBack.Load() {
+	switch {
+	case g.rolledBack.Load():
+	case g.stale.Load():
+		return fmt.Errorf("data directory %s %w. Start the node from its newest directory. If that is lost: empty this directory, "+
+			"and start the node with --replace %s. A copy for a staging cluster needs its own gossip-key", g.dir, errStale, HexID(g.self))
+	default:
 		return nil
 	}
 	return fmt.Errorf("data directory %s %w. To rebuild this node: empty its data directory, and start it with --replace %s. "+
 		"If you are restoring all nodes from snapshots, start each node once with --accept-data-loss", g.dir, ErrRolledBack, HexID(g.self))
+}
+
+// refuseStale is peer.Options.OnStale.
+func (g *Guard) refuseStale() {
+	if g.stale.CompareAndSwap(false, true) {
+		g.stop(&Stop{g.Err()})
+	}
 }
 
 // Reach implements dynamo.Checkpoints. REQUIRES: the node is a member.

@@ -59,6 +59,8 @@ type Membership struct {
 
 	keeper *keeper.Keeper
 	guard  *Guard
+	age    generation
+	keys   [][]byte // of gossip
 	wipe   *wipeCheck
 	entry  *cluster.Applicant
 	early  early
@@ -95,7 +97,7 @@ func New(c *State, o Options) (*Membership, error) {
 	id, inc, _ := c.store.Identity()
 	m := &Membership{
 		self: id, gossip: c.gossip, store: c.store, meta: c.meta, log: c.Logger, o: o, doc: c.doc,
-		news: make(chan struct{}, 1), poke: c.poke, wipe: newWipeCheck(c, o.AcceptDataLoss),
+		news: make(chan struct{}, 1), poke: c.poke, wipe: newWipeCheck(c, o.AcceptDataLoss), keys: c.Keys,
 	}
 	m.entry = cluster.NewApplicant(inc, m)
 	m.guard = &Guard{
@@ -106,6 +108,9 @@ func New(c *State, o Options) (*Membership, error) {
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
 	m.seen = sources{&m.view, &m.links}
 	if err := m.loadLevel(c.store, c.Logger); err != nil {
+		return nil, err
+	}
+	if err := m.age.load(c.store, o.AcceptDataLoss); err != nil {
 		return nil, err
 	}
 	if err := m.keep(); err != nil {
@@ -178,6 +183,7 @@ func (m *Membership) link(v gossip.View) {
 // Connect starts the links to the other nodes and follows changes.
 func (m *Membership) Connect(o peer.Options) error {
 	o.Handler, o.Guard, o.Progress, o.LaneOf = m, m.guard, m.progress, cluster.LaneOf
+	o.Keys, o.Generation, o.OnStale = m.keys, m.age.announced, m.guard.refuseStale
 	links, err := peer.New(o)
 	if err != nil {
 		return err
@@ -190,6 +196,7 @@ func (m *Membership) Connect(o peer.Options) error {
 	m.refresh()
 	m.done.Go(func() { m.follow(ctx) })
 	m.done.Go(func() { m.guard.run(ctx) })
+	m.done.Go(func() { m.age.run(ctx, links) })
 	m.done.Go(func() { m.watchMissing(ctx) })
 	m.done.Go(func() { m.watchSpace(ctx) })
 	return nil

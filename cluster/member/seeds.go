@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -204,7 +205,7 @@ func (m *Membership) peers(v gossip.View) []peer.Peer {
 	if c != nil {
 		for i := range c.Document.Members {
 			if a := m.AddressesOf(&c.Document.Members[i], v); a.ID != m.self && a.Peer != "" {
-				peers = append(peers, c.peerOf(a))
+				peers = append(peers, routed(c.peerOf(a), v))
 			}
 		}
 	}
@@ -216,8 +217,21 @@ func (m *Membership) peers(v gossip.View) []peer.Peer {
 			continue
 		}
 		if c.removed(&g) || c != nil && g.Waiting && !c.foreign(&g) || c == nil && mayAdmit(&g, &self) {
-			peers = append(peers, peer.Peer{ID: g.ID, Addr: g.Peer})
+			peers = append(peers, routed(peer.Peer{ID: g.ID, Addr: g.Peer}, v))
 		}
 	}
 	return peers
+}
+
+// routed says where to dial a peer. A peer is dialed only when gossip has heard of it, because a copy of a data directory remembers the
+// addresses of the original's peers. A link needs no name server: the peer has resolved its own name for gossip.
+func routed(p peer.Peer, v gossip.View) peer.Peer {
+	g, heard := v.Get(p.ID)
+	p.Passive = !heard
+	host, port, _ := net.SplitHostPort(p.Addr)
+	if _, err := netip.ParseAddr(host); err != nil && heard {
+		ip, _, _ := net.SplitHostPort(g.Gossip)
+		p.Via = net.JoinHostPort(ip, port)
+	}
+	return p
 }

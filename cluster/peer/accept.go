@@ -99,28 +99,28 @@ func (l *Links) welcome(raw net.Conn) (*link, *half) {
 		l.refuse(raw, nil, RefusedGarbage, 0, err)
 		return nil, nil
 	}
-	k, reason, err := l.judge(conn, &said)
+	h := &half{conn: conn, raw: raw, inc: said.inc, levels: said.levels, claim: said.claim}
+	k, reason, err := l.judge(h, &said)
 	if reason != 0 {
 		l.refuse(raw, conn, reason, uint64(said.from), err)
 		return nil, nil
 	}
 	w := welcome{
 		version: min(said.highest, wire.Version), node: l.self, inc: l.inc,
-		able: ableAll, status: l.guard.Status(said.from), levels: levels{said.level, l.required()},
+		able: ableAll, status: l.guard.Status(said.from), levels: levels{said.level, l.required()}, claim: l.claim(),
 	}
 	if _, err := conn.Write(appendWelcome(nil, &w)); err != nil {
 		l.refuse(raw, nil, RefusedGarbage, uint64(said.from), err)
 		return nil, nil
 	}
-	h := &half{conn: conn, raw: raw, inc: said.inc, levels: said.levels}
 	if raw.SetDeadline(time.Time{}) != nil || !k.holdIn(h) {
-		return nil, nil // meanwhile a newer incarnation was met, or the peer is no member any more
+		return nil, nil // meanwhile another life took the link, or the peer is no member any more
 	}
 	return k, h
 }
 
 // judge decides whether to accept the node that sent a hello.
-func (l *Links) judge(conn net.Conn, h *hello) (*link, Refusal, error) {
+func (l *Links) judge(in *half, h *hello) (*link, Refusal, error) {
 	k := (*l.links.Load())[h.from]
 	foreign := l.lineage().admits(h.cluster, k != nil && k.survivor.Load())
 	release := l.checkRelease(h.able, h.levels)
@@ -135,26 +135,27 @@ func (l *Links) judge(conn net.Conn, h *hello) (*link, Refusal, error) {
 		return nil, RefusedSelf, nil
 	case h.to != l.self:
 		return nil, RefusedOther, fmt.Errorf("for %016x", uint64(h.to))
+	case !l.sharesKey(h.from, in):
+		return nil, RefusedKey, nil
 	}
 	if l.tls != nil {
-		switch err := l.tls.verify(conn, l.claimed(h.from, k)); {
+		switch err := l.tls.verify(in.conn, l.claimed(h.from, k)); {
 		case k == nil && errors.Is(err, errNoAddress):
 			return nil, RefusedUnknown, nil
 		case err != nil:
 			return nil, RefusedIdentity, err
 		}
 	}
-	// An old copy may not know the members of today, so it learns from nodes that it takes for strangers, too.
-	if !l.guard.Admit(h.from, h.status) {
+	contested := RefusedUnknown
+	if k != nil {
+		contested = k.contest(in)
+	}
+	// An old copy may not know the members of today, so it learns from nodes that it takes for strangers, too. But the status of a
+	// member's twin must not stop this node.
+	if contested != RefusedInUse && !l.guard.Admit(h.from, h.status) {
 		return nil, RefusedRollback, nil
 	}
-	if k == nil {
-		return nil, RefusedUnknown, nil
-	}
-	if newest := k.met(); h.inc < newest {
-		return nil, RefusedOlder, fmt.Errorf("incarnation %d, met %d", h.inc, newest)
-	}
-	return k, 0, nil
+	return k, contested, nil
 }
 
 // claimed returns the node that a hello names, with its address if that is known. k is its link, or nil for a stranger.
@@ -164,7 +165,7 @@ func (l *Links) claimed(id object.NodeID, k *link) Peer {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return Peer{ID: id, Addr: k.addr}
+	return Peer{ID: id, Addr: k.to.addr}
 }
 
 // refuse counts and logs a refusal and, if conn is not nil, tells the other side.

@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,13 +119,8 @@ func TestHello(t *testing.T) {
 		{RefusedOther, func(h *hello) { h.to = 3 }},
 		{RefusedUnknown, func(h *hello) { h.from = 3 }},
 		{0, func(h *hello) { h.inc = 6 }},
-		{RefusedOlder, func(h *hello) { h.inc = 5 }},
+		{RefusedKey, func(h *hello) { h.proof = 1 }},
 	} {
-		if c.reason == RefusedOlder { // the newer incarnation counts as met once the welcome is sent
-			for k := (*n.links.links.Load())[2]; k.met() < 6; {
-				runtime.Gosched()
-			}
-		}
 		conn := dial()
 		w, err := greet(t, conn, c.change)
 		var refused *RefusedError
@@ -321,35 +315,6 @@ func TestCrowd(t *testing.T) {
 	if _, err := greet(t, dial(), nil); err != nil {
 		t.Errorf("afterwards: %v", err)
 	}
-}
-
-// TestTwoLives: of two nodes with one id, the one with the newer incarnation is accepted, whichever connects first.
-func TestTwoLives(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		net, nodes := inMemory(t, 2, Limits{})
-		a, old := nodes[0], nodes[1]
-		// A second node 2, at the same address, while the first still runs.
-		young := newNode(t, Options{Self: 2, Incarnation: 9, Listener: net.listen(2), Dial: net.dialer(2)})
-		young.links.SetPeers([]Peer{{ID: 1, Addr: address(1)}})
-		within(t, time.Second, "up", young.has("up 1"))
-		if e := a.take(); e != "[down 2 up 2]" {
-			t.Errorf("events: %s", e)
-		}
-		within(t, time.Second, "the older is cut off", old.has("down 1"))
-		time.Sleep(time.Minute)
-		synctest.Wait()
-		if e := a.take() + young.take(); e != "[][up 1]" {
-			t.Errorf("events: %s", e)
-		}
-		if n := a.links.Refused()[RefusedOlder]; n < 30 {
-			t.Errorf("the older was refused %d times", n)
-		}
-		a.links.Send(2, request(1, 0, 1))
-		synctest.Wait()
-		if s := a.links.Stats()[0]; s.Incarnation != 9 || old.count() != 0 || young.count() != 1 {
-			t.Errorf("%d reached the older, %d the younger, %+v", old.count(), young.count(), s)
-		}
-	})
 }
 
 func FuzzAccept(f *testing.F) {

@@ -16,7 +16,7 @@ import (
 // run is the goroutine that connects to the peer and writes to it, until the link is removed.
 func (k *link) run() {
 	var pause time.Duration
-	for !k.gone() {
+	for k.awaitRoute() {
 		h, err := k.connect()
 		k.tooOld.Store(errors.Is(err, ErrTooOld))
 		k.unfinished.Store(errors.Is(err, ErrUnfinished))
@@ -25,7 +25,7 @@ func (k *link) run() {
 		} else {
 			k.write(h)
 			k.mu.Lock()
-			if h.proof {
+			if h.worked {
 				pause = -1 // the connection worked: dial again at once
 			}
 			k.mu.Unlock()
@@ -34,6 +34,23 @@ func (k *link) run() {
 			return
 		}
 	}
+}
+
+// awaitRoute waits until the peer may be dialed; false when the link ends.
+func (k *link) awaitRoute() bool {
+	for !k.gone() {
+		if k.route().dial != "" {
+			return true
+		}
+		<-k.kick
+	}
+	return false
+}
+
+func (k *link) route() route {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.to
 }
 
 // nextPause doubles the pause within its bounds; a negative pause means none this time.
@@ -62,21 +79,18 @@ func (k *link) rest(pause time.Duration) bool {
 
 // connect dials the peer and does the handshake.
 func (k *link) connect() (*half, error) {
-	l := k.links
-	k.mu.Lock()
-	addr := k.addr
-	k.mu.Unlock()
+	l, to := k.links, k.route()
 	ctx, cancel := context.WithDeadline(l.ctx, l.handshakeEnd())
 	defer cancel()
-	raw, err := l.dialer(ctx, addr)
+	raw, err := l.dialer(ctx, to.dial)
 	if err != nil {
 		return nil, fmt.Errorf("dial: %w", err)
 	}
 	stop := context.AfterFunc(l.ctx, func() { _ = raw.Close() })
 	defer stop()
-	h, err := k.greet(raw, addr, l.handshakeEnd())
+	h, err := k.greet(raw, to.addr, l.handshakeEnd())
 	if err == nil {
-		err = k.holdOut(h, addr)
+		err = k.holdOut(h, to)
 	}
 	if err != nil {
 		_ = raw.Close()
@@ -112,7 +126,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	}
 	h := hello{
 		lowest: lowestVersion, highest: wire.Version, cluster: k.cluster(), from: l.self, to: k.id, inc: l.inc,
-		able: ableAll, status: l.guard.Status(k.id), levels: levels{wire.OwnFeatureLevel, l.required()},
+		able: ableAll, status: l.guard.Status(k.id), levels: levels{wire.OwnFeatureLevel, l.required()}, claim: l.claim(),
 	}
 	if _, err := conn.Write(appendHello(nil, &h)); err != nil {
 		return nil, fmt.Errorf("say hello: %w", err)
@@ -122,6 +136,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		return nil, err
 	}
 	w, err := decodeWelcome(kind, body)
+	out := &half{conn: conn, raw: raw, inc: w.inc, levels: w.levels, claim: w.claim, toldGeneration: h.generation}
 	switch release := l.checkRelease(w.able, w.levels); {
 	case err != nil:
 		l.guard.Admit(k.id, w.status) // a refusal may say that this node is rolled back
@@ -132,13 +147,17 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		return nil, fmt.Errorf("%w: version %d, this node speaks %d to %d", errGreeting, w.version, lowestVersion, wire.Version)
 	case release != nil:
 		return nil, release
+	case !l.sharesKey(k.id, out):
+		return nil, fmt.Errorf("%w: %s", errCopy, RefusedKey)
+	case k.contest(out) == RefusedInUse:
+		return nil, fmt.Errorf("%w: %s", errCopy, RefusedInUse)
 	case !l.guard.Admit(k.id, w.status):
 		return nil, errRolledBack
 	}
 	if err := raw.SetDeadline(time.Time{}); err != nil {
 		return nil, fmt.Errorf("set deadline: %w", err)
 	}
-	return &half{conn: conn, raw: raw, inc: w.inc, levels: w.levels}, nil
+	return out, nil
 }
 
 // failed handles a failed attempt to connect.
@@ -154,13 +173,16 @@ func (k *link) failed(err error) {
 	}
 	k.fallLocked("cannot connect") // the link cannot be repaired at once
 	say, more := k.links.repeats.Admit(k.name())
-	addr, removed := k.addr, k.removed
+	addr, removed := k.to.addr, k.removed
 	k.mu.Unlock()
+	if refused != nil && refused.Reason == RefusedStale && k.links.onStale != nil {
+		k.links.onStale()
+	}
 	if !say || removed {
 		return
 	}
 	level := slog.LevelInfo
-	if refused != nil || errors.Is(err, errOlder) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) ||
+	if refused != nil || errors.Is(err, errCopy) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) ||
 		errors.Is(err, ErrUnfinished) || errors.Is(err, errOutdated) || errors.Is(err, ErrIdentity) {
 		level = slog.LevelWarn // waiting will not help
 	}

@@ -60,7 +60,7 @@
 //	 └──── DownAfter ──┴──── within DownAfter/4 ──────┘
 //
 // A peer found down by silence is dialed anew, since TCP itself would take long to notice the end of a cut. A peer that connects
-// with a newer incarnation counts as having gone down and up, even if no node noticed.
+// with another incarnation counts as having gone down and up, even if no node noticed.
 //
 // At most one ping is under way. The next one goes DownAfter/4 after the last with traffic, and IdlePing after it without. One watch
 // serves all links. Reads and writes have no deadlines, since a stuck writer shows in a ping without an answer.
@@ -79,6 +79,7 @@
 //	0x41 welcome  version u8 | node u64 | incarnation u64 | able u16 | status ? | level u16 ?
 //	0x44 refusal  reason u8 | status ?          the status comes with RefusedRollback
 //	0x46 status   status                        before each ping
+//	0x47 age      generation u64                before a ping, if it has changed; from level 8
 //	0x42 ping     number u64
 //	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
@@ -88,6 +89,8 @@
 //	  status      of package rollback. It is sent if able has its bit. In a hello or welcome, its members follow the level
 //	  level       wire.FeatureLevel, after the status; 0 if it is absent. The welcome has the lower level of the two sides
 //	  required    u16, after the members: the level below which the sender refuses peers; 0 if it is absent
+//	  claim       proof u64 | generation u64, after required; from level 8. Both are 0 if they are absent
+//	  proof       the first bytes of HMAC-SHA-256(key, "rondo link <node> <incarnation>"), with the sender's numbers in 16 hex digits
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says
 // which versions of wire's frames it can write, the accepting side chooses one. Hello, welcome and refusal stay in version 1 for
@@ -99,10 +102,11 @@
 //   - with this node's own id, an id other than the intended one (addresses change hands), or an id that is no member;
 //   - without a common version, or with a peer of an unsuitable release (ErrTooOld, ErrUnfinished; the dialing side checks this too);
 //   - if the Guard finds that either node runs from an old copy of its data directory;
-//   - with an older incarnation than one met before.
+//   - without a common key;
+//   - of another life of a peer whose link works, or of a new life whose generation is below one that the peer has sent.
 //
-// A connection of the same or a newer incarnation replaces the existing one, of which its dialer no longer knows. A newer
-// incarnation also ends this node's own connection to the earlier life.
+// A connection of the same life replaces the existing one, of which its dialer no longer knows. Another life also ends this node's own
+// connection to the life before it.
 //
 // # TLS
 //

@@ -124,6 +124,7 @@ func (k *link) pingLocked(now time.Duration) {
 	k.ping = ping{n: k.ping.n + 1, at: now, open: true}
 	k.traffic = false
 	k.sendStatusLocked()
+	k.sendGenerationLocked()
 	k.queue.control(kindPing, beat(k.ping.n))
 }
 
@@ -164,7 +165,7 @@ func (k *link) ponged(h *half, n uint64) {
 	k.signLocked(now)
 	k.ping.open = false
 	k.broken = 0
-	k.out.proof = true
+	k.out.worked = true
 	took := now - k.ping.at
 	if k.latency == 0 {
 		k.latency = took

@@ -200,7 +200,7 @@ func testOnlyTheRightPongCounts(t *testing.T) {
 			t.Fatalf("up after pong %d", pong.n)
 		}
 	}
-	if k.ponged(in, 2); !k.up || !k.out.proof {
+	if k.ponged(in, 2); !k.up || !k.out.worked {
 		t.Error("not up")
 	}
 	k.fallLocked("")
@@ -212,11 +212,11 @@ func testOnlyTheRightPongCounts(t *testing.T) {
 // TestNewLife: when a newer incarnation of a peer is met on either connection, the connections of the earlier one end.
 func TestNewLife(t *testing.T) {
 	k := newLink(&Links{limits: Limits{}.withDefaults(), news: make(chan struct{}, 1), start: time.Now()}, Peer{ID: 2})
-	k.newest, k.out, k.in, k.up = 5, &half{inc: 5}, &half{inc: 5}, true
-	if stale := k.meetLocked(5); stale != nil || !k.up {
+	k.life, k.out, k.in, k.up = 5, &half{inc: 5}, &half{inc: 5}, true
+	if stale := k.meetLocked(&half{inc: 5}); stale != nil || !k.up {
 		t.Error("the same life ends")
 	}
-	if stale := k.meetLocked(6); len(stale) != 2 || k.out != nil || k.in != nil || k.up {
+	if stale := k.meetLocked(&half{inc: 6}); len(stale) != 2 || k.out != nil || k.in != nil || k.up {
 		t.Errorf("%d connections end: %+v", len(stale), k)
 	}
 }

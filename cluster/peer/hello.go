@@ -15,13 +15,14 @@ import (
 
 // The kinds of frame that only links use. Values are permanent: append only.
 const (
-	kindHello   = wire.KindTransport + 0
-	kindWelcome = wire.KindTransport + 1
-	kindPing    = wire.KindTransport + 2
-	kindPong    = wire.KindTransport + 3
-	kindRefusal = wire.KindTransport + 4
-	kindPiece   = wire.KindTransport + 5
-	kindStatus  = wire.KindTransport + 6
+	kindHello      = wire.KindTransport + 0
+	kindWelcome    = wire.KindTransport + 1
+	kindPing       = wire.KindTransport + 2
+	kindPong       = wire.KindTransport + 3
+	kindRefusal    = wire.KindTransport + 4
+	kindPiece      = wire.KindTransport + 5
+	kindStatus     = wire.KindTransport + 6
+	kindGeneration = wire.KindTransport + 7 // needs wire.FeatureLevel8
 )
 
 // lowestVersion is the oldest version of frames that this node can read; wire.Version is the newest.
@@ -55,10 +56,13 @@ const (
 	RefusedOther    Refusal = 7  // the hello names another node as its receiver
 	RefusedUnknown  Refusal = 8  // no member
 	RefusedIdentity Refusal = 9  // the certificate is of another node
-	RefusedOlder    Refusal = 10 // a newer incarnation of that node has been met
+	RefusedOlder    Refusal = 10 // a newer incarnation of that node has been met; only release 0.7 sends it
 	RefusedLeft     Refusal = 11 // the recovery of this cluster gave the node up
 	RefusedRollback Refusal = 12 // one of the two nodes runs from an old copy of its data directory
-	refusalEnd      Refusal = 13 // one past the last
+	RefusedKey      Refusal = 13 // the two nodes have no key in common
+	RefusedInUse    Refusal = 14 // another life of that node has a working link
+	RefusedStale    Refusal = 15 // another life of that node had a later generation
+	refusalEnd      Refusal = 16 // one past the last
 )
 
 var refusalTexts = [refusalEnd]string{
@@ -74,6 +78,9 @@ var refusalTexts = [refusalEnd]string{
 	RefusedOlder:    "an older incarnation than one met before",
 	RefusedLeft:     "left behind when the ring was recovered: empty its data directory and start it with --join",
 	RefusedRollback: "one of the two nodes runs from an old copy of its data directory, and will stop",
+	RefusedKey:      "another gossip-key",
+	RefusedInUse:    "another process with that node id is still connected",
+	RefusedStale:    "it runs from an old copy of its data directory, and will stop",
 }
 
 // String returns the reason, for people.
@@ -90,7 +97,7 @@ type RefusedError struct{ Reason Refusal }
 func (e *RefusedError) Error() string { return "peer: refused: " + e.Reason.String() }
 
 var (
-	errOlder    = errors.New("peer: answered by an older incarnation than one met before")
+	errCopy     = errors.New("peer: answered by a copy of the node")
 	errStale    = errors.New("peer: the link changed while it connected")
 	errGreeting = errors.New("peer: bad greeting")
 	errMeant    = errors.New("peer: answered by another node")
@@ -111,6 +118,7 @@ type hello struct {
 	able            abilities
 	status          rollback.Status
 	levels
+	claim
 }
 
 const (
@@ -125,7 +133,7 @@ func appendHello(dst []byte, h *hello) []byte {
 	body = binary.BigEndian.AppendUint64(body, uint64(h.from))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.to))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.inc))
-	return wire.AppendControl(dst, kindHello, appendAbilities(body, h.able, h.status, h.levels))
+	return wire.AppendControl(dst, kindHello, appendAbilities(body, h.able, h.status, h.levels, h.claim))
 }
 
 // decodeHello accepts longer bodies too: newer versions may send more fields.
@@ -138,7 +146,7 @@ func decodeHello(body []byte) (hello, error) {
 	h.to = object.NodeID(binary.BigEndian.Uint64(body[26:]))
 	h.inc = object.Incarnation(binary.BigEndian.Uint64(body[34:]))
 	var err error
-	h.able, h.status, h.levels, err = parseAbilities(body[helloLen:])
+	h.able, h.status, h.levels, err = parseAbilities(body[helloLen:], &h.claim)
 	return h, err
 }
 
@@ -150,20 +158,21 @@ type welcome struct {
 	able    abilities // of both sides
 	status  rollback.Status
 	levels
+	claim
 }
 
 func appendWelcome(dst []byte, w *welcome) []byte {
 	body := append(make([]byte, 0, welcomeLen), w.version)
 	body = binary.BigEndian.AppendUint64(body, uint64(w.node))
 	body = binary.BigEndian.AppendUint64(body, uint64(w.inc))
-	return wire.AppendControl(dst, kindWelcome, appendAbilities(body, w.able, w.status, w.levels))
+	return wire.AppendControl(dst, kindWelcome, appendAbilities(body, w.able, w.status, w.levels, w.claim))
 }
 
 // noMembers is an empty list of rollback.Requirements. It is left out if nothing follows it.
 const noMembers = "\x00\x00"
 
 // appendAbilities appends the end of a greeting: the abilities, then the status and the level if the abilities announce a status.
-func appendAbilities(body []byte, able abilities, s rollback.Status, l levels) []byte {
+func appendAbilities(body []byte, able abilities, s rollback.Status, l levels, c claim) []byte {
 	body = binary.LittleEndian.AppendUint16(body, uint16(able))
 	if able&ableStatus == 0 {
 		return body
@@ -171,18 +180,24 @@ func appendAbilities(body []byte, able abilities, s rollback.Status, l levels) [
 	members := s.Members // they follow the level, since older releases expect the level at a fixed place
 	s.Members = ""
 	body = append(binary.BigEndian.AppendUint16(s.Append(body), uint16(l.level)), members...)
-	if l.required == 0 {
+	if l.level < wire.FeatureLevel8 {
+		c = claim{}
+	}
+	if l.required == 0 && c == (claim{}) {
 		return body
 	}
 	if members == "" {
 		body = append(body, noMembers...)
 	}
-	return binary.BigEndian.AppendUint16(body, uint16(l.required))
+	if body = binary.BigEndian.AppendUint16(body, uint16(l.required)); c == (claim{}) {
+		return body
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(body, c.proof), c.generation)
 }
 
 // parseAbilities reads the end of a greeting. A greeting that ends after its fixed fields announces no abilities, and a greeting
 // that ends after its status announces level 0. The level is limited to that of this build.
-func parseAbilities(rest []byte) (able abilities, s rollback.Status, l levels, err error) {
+func parseAbilities(rest []byte, c *claim) (able abilities, s rollback.Status, l levels, err error) {
 	if len(rest) >= 2 {
 		able = abilities(binary.LittleEndian.Uint16(rest))
 	}
@@ -196,8 +211,12 @@ func parseAbilities(rest []byte) (able abilities, s rollback.Status, l levels, e
 		l.level = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest)), wire.OwnFeatureLevel)
 		s.Members = rollback.ParseRequirements(rest[2:])
 	}
-	if at := 2 + max(len(s.Members), len(noMembers)); len(rest) >= at+2 {
+	at := 2 + max(len(s.Members), len(noMembers))
+	if len(rest) >= at+2 {
 		l.required = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest[at:])), l.level)
+	}
+	if at += 2; len(rest) >= at+claimLen {
+		*c = claim{binary.BigEndian.Uint64(rest[at:]), binary.BigEndian.Uint64(rest[at+8:])}
 	}
 	return able, s, l, nil
 }
@@ -213,10 +232,11 @@ func decodeWelcome(k wire.Kind, body []byte) (welcome, error) {
 	case k != kindWelcome || len(body) < welcomeLen:
 		return welcome{}, fmt.Errorf("%w: %s of %d bytes instead of a welcome", errGreeting, k, len(body))
 	}
-	able, status, levels, err := parseAbilities(body[welcomeLen:])
+	var c claim
+	able, status, levels, err := parseAbilities(body[welcomeLen:], &c)
 	return welcome{
 		version: body[0], node: object.NodeID(binary.BigEndian.Uint64(body[1:])), inc: object.Incarnation(binary.BigEndian.Uint64(body[9:])),
-		able: able, status: status, levels: levels,
+		able: able, status: status, levels: levels, claim: c,
 	}, err
 }
 

@@ -334,7 +334,7 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 func TestRequiredLevelInGreetings(t *testing.T) {
 	for _, members := range []rollback.Requirements{"", rollback.ParseRequirements(append([]byte{0, 1}, make([]byte, 100)...))} {
 		for _, sent := range []levels{{wire.FeatureLevel3, 0}, {wire.FeatureLevel4, wire.FeatureLevel3}} {
-			_, status, got, err := parseAbilities(appendAbilities(nil, ableAll, rollback.Status{Members: members}, sent))
+			_, status, got, err := parseAbilities(appendAbilities(nil, ableAll, rollback.Status{Members: members}, sent, claim{}), new(claim))
 			if err != nil || got != sent || status.Members != members {
 				t.Errorf("%v with the members %q arrives as %v with %q: %v", sent, members, got, status.Members, err)
 			}

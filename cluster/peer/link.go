@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -26,19 +27,20 @@ type link struct {
 	unfinished atomic.Bool // see Links.Unfinished
 
 	mu      sync.Mutex
-	addr    string
+	to      route
 	removed bool
 	queue   queue
 	awake   bool // the writer is awake
 	writing bool // the writer is busy
 	traffic bool // messages were sent since the last ping
 
-	out    *half
-	in     *half
-	newest object.Incarnation // the newest incarnation of the peer that was met
-	ping   ping
-	owed   uint64 // ping to answer as soon as there is a connection out
-	owes   bool
+	out        *half
+	in         *half
+	life       object.Incarnation // of the peer, as it was last met
+	generation uint64             // the latest that this life has sent
+	ping       ping
+	owed       uint64 // ping to answer as soon as there is a connection out
+	owes       bool
 
 	up     bool
 	broken time.Duration // while the link is up: since when a connection is missing; 0: none is
@@ -76,14 +78,16 @@ type half struct {
 	raw    net.Conn // to close: closing TLS would send a message and wait
 	inc    object.Incarnation
 	levels               // as the peer has sent them
+	claim                // likewise
 	heard  time.Duration // when it last received something, as the watch saw it
-	proof  bool          // the ping that proved the link went over it
+	worked bool          // the ping that proved the link went over it
 
 	// Of a connection in:
 	intake
 
 	// Of a connection out:
-	pongAt time.Duration // when a pong was queued that is not written yet; 0: there is none
+	pongAt         time.Duration // when a pong was queued that is not written yet; 0: there is none
+	toldGeneration uint64
 }
 
 // ping is the last ping that was sent.
@@ -102,7 +106,7 @@ type counts struct {
 }
 
 func newLink(l *Links, p Peer) *link {
-	return &link{links: l, id: p.ID, addr: p.Addr, wake: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
+	return &link{links: l, id: p.ID, to: p.route(), wake: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
 }
 
 func (k *link) send(m wire.Message) bool {
@@ -174,14 +178,14 @@ func poke(c chan struct{}) {
 	}
 }
 
-// setAddr sets the peer's address.
-func (k *link) setAddr(addr string) {
+// setRoute sets how the peer is reached.
+func (k *link) setRoute(to route) {
 	k.mu.Lock()
-	if k.addr == addr {
+	if k.to == to {
 		k.mu.Unlock()
 		return
 	}
-	k.addr = addr
+	k.to = to
 	out := k.out
 	k.mu.Unlock()
 	k.loseOut(out)
@@ -207,21 +211,21 @@ func (k *link) gone() bool {
 }
 
 // holdOut makes h the connection out, unless the link was changed meanwhile.
-func (k *link) holdOut(h *half, addr string) error {
+func (k *link) holdOut(h *half, to route) error {
 	k.mu.Lock()
-	if h.inc < k.newest {
+	if reason := k.contestLocked(h); reason != 0 {
 		k.mu.Unlock()
-		return errOlder
+		return fmt.Errorf("%w: %s", errCopy, reason)
 	}
 	if k.links.outdated(h.level) {
 		k.mu.Unlock()
 		return errOutdated
 	}
-	if k.removed || k.addr != addr {
+	if k.removed || k.to != to {
 		k.mu.Unlock()
 		return errStale
 	}
-	stale := k.meetLocked(h.inc)
+	stale := k.meetLocked(h)
 	k.out = h
 	k.level.Store(uint32(h.level))
 	k.required.Store(uint32(h.required))
@@ -240,11 +244,11 @@ func (k *link) holdOut(h *half, addr string) error {
 // holdIn makes h the connection in, and replaces an older one; false if the link was changed meanwhile.
 func (k *link) holdIn(h *half) bool {
 	k.mu.Lock()
-	if k.removed || h.inc < k.newest || k.links.outdated(h.level) {
+	if k.removed || k.contestLocked(h) != 0 || k.links.outdated(h.level) {
 		k.mu.Unlock()
 		return false
 	}
-	stale := k.meetLocked(h.inc)
+	stale := k.meetLocked(h)
 	if k.in != nil {
 		stale = append(stale, k.in)
 		k.breakLocked()
@@ -264,25 +268,6 @@ func (k *link) holdIn(h *half) bool {
 	k.mu.Unlock()
 	closeAll(stale)
 	return true
-}
-
-// meetLocked records that the peer has incarnation inc, and returns the connections of its earlier life, which the link drops.
-// The handler sees this as Down and Up.
-func (k *link) meetLocked(inc object.Incarnation) (stale []*half) {
-	if inc <= k.newest {
-		return nil
-	}
-	k.newest = inc
-	if k.in != nil && k.in.inc < inc {
-		stale = append(stale, k.in)
-		k.in = nil
-	}
-	if k.out != nil && k.out.inc < inc {
-		stale = append(stale, k.out)
-		k.dropOutLocked()
-	}
-	k.fallLocked("another incarnation came")
-	return stale
 }
 
 // loseOut closes h, and removes it from the link if it is the connection out.
@@ -329,11 +314,4 @@ func closeAll(halves []*half) {
 	for _, h := range halves {
 		_ = h.raw.Close()
 	}
-}
-
-// met returns the newest incarnation of the peer that was met.
-func (k *link) met() object.Incarnation {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.newest
 }

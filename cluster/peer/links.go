@@ -32,6 +32,10 @@ type Links struct {
 	limits   Limits
 	log      *slog.Logger
 
+	keys        [][]byte
+	generations func() uint64 // may be nil
+	onStale     func()        // may be nil
+
 	lanes  int
 	laneOf func(wire.Message) (int, bool)
 
@@ -73,6 +77,7 @@ func New(o Options) (*Links, error) {
 		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler, guard: o.Guard,
 		progress: o.Progress, limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
 		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}), lanes: o.Lanes, laneOf: o.LaneOf,
+		keys: o.Keys, generations: o.Generation, onStale: o.OnStale,
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
@@ -172,7 +177,7 @@ func (l *Links) SetPeers(peers []Peer) {
 	for _, p := range peers {
 		if k := links[p.ID]; k != nil {
 			k.survivor.Store(p.Former)
-			k.setAddr(p.Addr)
+			k.setRoute(p.route())
 		}
 	}
 }

@@ -368,7 +368,7 @@ func testQueueKeepsOrder(t *testing.T) {
 
 func TestShortMessagesShareAFrame(t *testing.T) {
 	k := newLink(&Links{limits: Limits{}.withDefaults(), guard: unguarded{}}, Peer{ID: 2})
-	if err := k.holdOut(&half{levels: ownLevels}, ""); err != nil {
+	if err := k.holdOut(&half{levels: ownLevels}, route{}); err != nil {
 		t.Fatal(err)
 	}
 	k.queue.take(nil) // the first ping

@@ -22,6 +22,23 @@ type Peer struct {
 	// Former marks a survivor of a recovery, which may not know the new cluster id yet. Hellos from and to it may use the
 	// former id too.
 	Former bool
+	// Via is the address to dial; empty: Addr. Certificates are checked against Addr, which may be a name.
+	Via string
+	// Passive marks a peer that is not dialed.
+	Passive bool
+}
+
+// route is how a peer is reached.
+type route struct {
+	addr string // Peer.Addr
+	dial string // empty: it is not dialed
+}
+
+func (p Peer) route() route {
+	if p.Passive {
+		return route{addr: p.Addr}
+	}
+	return route{p.Addr, cmp.Or(p.Via, p.Addr)}
 }
 
 // Handler is the node that receives messages and changes of the links. Links hold no lock while they call it. Close waits for
@@ -65,6 +82,13 @@ type Options struct {
 	// AddrOf returns the peer address of a node that SetPeers does not name, this node included; empty if it is unknown. It is
 	// called concurrently, to check certificates without a node id. nil knows no address.
 	AddrOf func(object.NodeID) string
+
+	// Keys are the cluster's secrets. The handshake proves the first, and refuses a peer that proves none of them.
+	Keys [][]byte
+	// Generation returns a durable number that grows with the age of the data directory. Peers refuse a new life with a lower number than
+	// they have heard, and OnStale is then called. Neither may block or call Links. nil or 0: peers accept any age.
+	Generation func() uint64
+	OnStale    func()
 
 	// Progress returns a number that changes while the calls of Handler.Receive for a peer advance. It must not block. nil: only the
 	// end of a call is progress.

@@ -165,15 +165,17 @@ func (r *reader) control(frame []byte) error {
 	if kind == kindStatus {
 		return r.link.receiveStatus(body)
 	}
-	if (kind != kindPing && kind != kindPong) || len(body) != 8 {
+	if (kind != kindPing && kind != kindPong && kind != kindGeneration) || len(body) != 8 {
 		return fmt.Errorf("%w: %s of %d bytes", wire.ErrUnknown, kind, len(body))
 	}
-	n := binary.BigEndian.Uint64(body)
-	if kind == kindPing {
+	switch n := binary.BigEndian.Uint64(body); kind {
+	case kindPing:
 		r.lanes.await() // a node whose disk hangs must not answer
 		r.link.pinged(r.half, n)
-	} else {
+	case kindPong:
 		r.link.ponged(r.half, n)
+	default:
+		r.link.receiveGeneration(r.half, n)
 	}
 	return nil
 }

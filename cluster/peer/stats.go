@@ -12,7 +12,7 @@ import (
 type LinkStats struct {
 	ID          object.NodeID
 	Addr        string
-	Incarnation object.Incarnation // the newest met
+	Incarnation object.Incarnation // the last met
 	Out, In     bool               // there is a connection
 	Up          bool
 	Latency     time.Duration // of pings, including what is queued before them, averaged (1/8 of each); 0: none was answered yet
@@ -53,7 +53,7 @@ func (k *link) stats() LinkStats {
 	defer k.mu.Unlock()
 	c := &k.counts
 	return LinkStats{
-		ID: k.id, Addr: k.addr, Incarnation: k.newest, Out: k.out != nil, In: k.in != nil, Up: k.up, Latency: k.latency,
+		ID: k.id, Addr: k.to.addr, Incarnation: k.life, Out: k.out != nil, In: k.in != nil, Up: k.up, Latency: k.latency,
 		Sent: c.sent, Received: k.received.Load(), BytesOut: c.bytesOut, Writes: c.writes, Queued: k.queue.bytes + k.queue.longBytes, Held: int(k.held.Load()),
 		DroppedNoLink: c.noLink, DroppedFull: c.full, DroppedLong: c.tooLarge, Expired: c.expired, Lost: c.lost, BadRows: k.badRows.Load(),
 		Unheld: k.unheld.Load(), LeastLatency: k.leastLatency,

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -49,7 +50,7 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 		}
 	}
 	r.archive, err = driver.NewArchive(n.store, box, driver.ArchiveOptions{
-		Location: cfg.BackupTo, Storage: repository.OptionsOf(cfg, os.Environ()), Cluster: n.archivedCluster,
+		Location: cfg.BackupTo, Storage: repository.OptionsOf(cfg, os.Environ()), Cluster: n.archivedCluster, Site: n.site(cfg),
 	})
 	if err != nil {
 		return err
@@ -67,6 +68,15 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 		box.SetMaxBytes(cfg.OutboxMaxBytes)
 	})
 	return nil
+}
+
+// site is driver.ArchiveOptions.Site.
+func (n *Node) site(cfg conf.Config) driver.Site {
+	s := driver.Site{Addr: n.advertise}
+	for _, key := range cfg.GossipKeys() {
+		s.Keys = append(s.Keys, fmt.Sprintf("%.8x", sha256.Sum256(key)))
+	}
+	return s
 }
 
 // archivedCluster is driver.ArchiveOptions.Cluster.

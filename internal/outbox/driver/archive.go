@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 type ArchiveOptions struct {
 	Location string
 	Storage  repository.Options
+	Site     Site
 	// Cluster returns repository.Backup.Ring, and whether this node only waits to leave. It must not block.
 	Cluster func() (ring string, leaving bool)
 }
@@ -45,10 +47,22 @@ const (
 type savedReport struct {
 	Location string
 	Report   *archive.Report
+	Site     Site
+}
+
+// Site tells a node from its copy in a staging cluster, which has both another address and another gossip key.
+type Site struct {
+	Addr string
+	Keys []string // fingerprints; none for a node without a key
+}
+
+func (s Site) copies(original Site) bool {
+	shares := len(s.Keys)+len(original.Keys) == 0 || slices.ContainsFunc(s.Keys, func(k string) bool { return slices.Contains(original.Keys, k) })
+	return original.Addr != "" && s.Addr != original.Addr && !shares
 }
 
 // loadReport returns nil unless the store has a report of this node for a repository. Without it, the node begins a new period.
-func loadReport(store *engine.Store, location string) (*archive.Report, error) {
+func loadReport(store *engine.Store, o ArchiveOptions) (*archive.Report, error) {
 	b, err := store.LoadState(archiveState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
 		return nil, fmt.Errorf("read the state of the continuous backup: %w", err)
@@ -58,8 +72,12 @@ func loadReport(store *engine.Store, location string) (*archive.Report, error) {
 	if json.Unmarshal(b, &saved) != nil || saved.Report == nil || saved.Report.Node != id {
 		return nil, nil
 	}
-	if saved.Location != location { // the period must not go on if the node returns to that repository
+	if saved.Location != o.Location { // the period must not go on if the node returns to that repository
 		return nil, store.SaveState(archiveState, nil)
+	}
+	if o.Site.copies(saved.Site) {
+		return nil, errors.New("setting backup.to: this node has a new address and a new gossip-key, so it seems to be a copy, and " +
+			"would damage the original's continuous backup. Remove backup.to, or name another repository. If it is the original, add its former key to gossip-key")
 	}
 	return saved.Report, nil
 }
@@ -94,7 +112,7 @@ type Archive struct {
 
 // NewArchive resumes the records of a starting node. REQUIRES: the node stores no write yet.
 func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Archive, error) {
-	report, err := loadReport(store, o.Location)
+	report, err := loadReport(store, o)
 	id, _, _ := store.Identity()
 	a := &Archive{options: o, box: box, resumed: report != nil, ceiling: store.Ceiling(), wake: make(chan struct{}, 1), report: archive.NewReport("", id)}
 	a.backedUp = make(chan struct{}, 1)
@@ -341,7 +359,7 @@ func (a *Archive) save() (*archive.Report, error) {
 	a.saving.Lock()
 	defer a.saving.Unlock()
 	report := a.current()
-	b, err := json.Marshal(savedReport{a.options.Location, report})
+	b, err := json.Marshal(savedReport{a.options.Location, report, a.options.Site})
 	if err == nil {
 		err = a.Store.SaveState(archiveState, b)
 	}

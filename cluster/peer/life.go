@@ -1,0 +1,111 @@
+package peer
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// claim tells a node from a copy of its data directory. Greetings below level 8 have none.
+type claim struct {
+	proof      uint64 // that the sender has the cluster's key; 0: it has no key
+	generation uint64 // see Options.Generation
+}
+
+const claimLen = 2 * 8
+
+// proofOf returns what a life of a node shows for a key. It guards against mistakes: only TLS keeps it from being replayed.
+func proofOf(key []byte, id object.NodeID, inc object.Incarnation) uint64 {
+	mac := hmac.New(sha256.New, key)
+	_, _ = fmt.Fprintf(mac, "rondo link %016x %016x", uint64(id), uint64(inc)) // a hash never fails
+	return binary.BigEndian.Uint64(mac.Sum(nil))
+}
+
+// claim returns the claim for this node's greetings.
+func (l *Links) claim() claim {
+	c := claim{generation: l.generation()}
+	if len(l.keys) > 0 {
+		c.proof = proofOf(l.keys[0], l.self, l.inc)
+	}
+	return c
+}
+
+// sharesKey reports whether the node at the other end of h has a key of this node. Release 0.7 cannot prove that.
+func (l *Links) sharesKey(id object.NodeID, h *half) bool {
+	if h.level < wire.FeatureLevel8 || len(l.keys) == 0 {
+		return h.proof == 0
+	}
+	return slices.ContainsFunc(l.keys, func(key []byte) bool { return proofOf(key, id, h.inc) == h.proof })
+}
+
+// contest returns why the life at the other end of h must not take the link; 0 if it may.
+func (k *link) contest(h *half) Refusal {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.contestLocked(h)
+}
+
+func (k *link) contestLocked(h *half) Refusal {
+	switch {
+	case h.inc == k.life:
+	case k.up && k.broken == 0:
+		if !k.ping.open { // the present life may have lost its power, and an idle link would notice that late
+			k.pingLocked(k.links.now())
+			k.wakeLocked()
+		}
+		return RefusedInUse
+	case h.inc > k.life && h.generation != 0 && h.generation < k.generation: // an earlier life is the original, which has lost nothing
+		return RefusedStale
+	}
+	return 0
+}
+
+// meetLocked gives the link to the life at the other end of h, and returns the connections of another life, which the link drops.
+// The handler sees this as Down and Up.
+func (k *link) meetLocked(h *half) (stale []*half) {
+	if h.inc == k.life {
+		k.generation = max(k.generation, h.generation)
+		return nil
+	}
+	k.life, k.generation = h.inc, h.generation
+	if k.in != nil {
+		stale = append(stale, k.in)
+		k.in = nil
+	}
+	if k.out != nil {
+		stale = append(stale, k.out)
+		k.dropOutLocked()
+	}
+	k.fallLocked("another incarnation came")
+	return stale
+}
+
+// sendGenerationLocked queues this node's generation if it has changed. REQUIRES: there is a connection out.
+func (k *link) sendGenerationLocked() {
+	if g := k.links.generation(); g != k.out.toldGeneration && k.out.level >= wire.FeatureLevel8 {
+		k.out.toldGeneration = g
+		k.queue.control(kindGeneration, beat(g))
+	}
+}
+
+// receiveGeneration takes in a generation that came over h.
+func (k *link) receiveGeneration(h *half, generation uint64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.in == h {
+		k.generation = max(k.generation, generation)
+	}
+}
+
+// generation returns Options.Generation.
+func (l *Links) generation() uint64 {
+	if l.generations == nil {
+		return 0
+	}
+	return l.generations()
+}
