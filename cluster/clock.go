@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -18,7 +17,7 @@ import (
 func newClock(o *Options, v *view.View) *hlc.Clock {
 	c := hlc.Options{
 		Now: o.Now, Monotonic: o.Monotonic, Ceiling: o.Ceiling, Raise: o.RaiseCeiling, MaxDrift: o.MaxDrift,
-		Steering: &hlc.Steering{Alone: v.Alone, MayNarrow: func() bool { return v.Alone() || v.AllHave(wire.FeatureLevel7) }},
+		Steering: &hlc.Steering{Alone: v.Alone, MayNarrow: func() bool { return true }},
 	}
 	if keep := o.KeepClock; keep != nil {
 		if c.Uptime = o.Uptime; c.Uptime == nil {

@@ -40,7 +40,7 @@ type peerWatch interface {
 // SendToWatch passes a body to the method Receive of another node's RowWatch. It never waits, and returns false if it has not sent the
 // body. A short body keeps its place among all messages to that node, but may be lost.
 func (n *Node) SendToWatch(to object.NodeID, body []byte) bool {
-	return n.AllHave(wire.FeatureLevel7) && n.asks.Send(to, 0, ask.Tracking, body, ask.Timeout)
+	return n.asks.Send(to, 0, ask.Tracking, body, ask.Timeout)
 }
 
 // FirstExpiry returns when a key or one of its elements expires first in this node's replica, in ms since the Unix epoch; 0: never.

@@ -36,7 +36,8 @@ import (
 //	12 the cluster may use feature level 5: large strings are detached from their key rows, and JSON rows hold whole subtrees
 //	13 the cluster may use feature level 6; keys with long strings have heads; JSON documents may have detached markers
 //	14 the cluster may use feature level 7; stamps may be of narrow eras; the store may have an outbox
-const IdentityFormat = 14
+//	15 the cluster may use feature level 8
+const IdentityFormat = 15
 
 const (
 	identityName = "RONDO"
@@ -327,13 +328,13 @@ func (s *Store) HasRows() (some bool, err error) {
 	return false, nil
 }
 
-// The formats of releases 0.3 to 0.6.
-const formatOf03, formatOf04, formatOf05, formatOf06 = 8, 11, 12, 13
+// The formats of releases 0.3 to 0.7.
+const formatOf03, formatOf04, formatOf05, formatOf06, formatOf07 = 8, 11, 12, 13, 14
 
 // deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
 // releases that can open it. It returns 0 if none can.
 func deferredFormat(found uint32) uint32 {
-	for _, format := range [...]uint32{formatOf03, formatOf04, formatOf05, formatOf06} {
+	for _, format := range [...]uint32{formatOf03, formatOf04, formatOf05, formatOf06, formatOf07} {
 		if found <= format {
 			return format
 		}

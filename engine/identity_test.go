@@ -226,6 +226,7 @@ func TestDeferredFormat(t *testing.T) {
 		{true, lower(10), 10}, {true, keep, 11}, {true, keep, 11}, {true, raise, IdentityFormat},
 		{true, lower(12), 12}, {true, keep, 12}, {true, raise, IdentityFormat},
 		{true, lower(13), 13}, {true, keep, 13}, {true, raise, IdentityFormat},
+		{true, lower(14), 14}, {true, keep, 14}, {true, raise, IdentityFormat},
 		{true, lower(11), 11}, {false, keep, IdentityFormat},
 	} {
 		s := mustOpen(t, dir, small(Options{DeferFormat: step.deferred}))

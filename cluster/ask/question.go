@@ -119,7 +119,7 @@ const (
 	WaitServed Question = nested | 123
 	// Uses: u64*, the uses of keys that package evict defines. It gets no answer.
 	Uses Question = nested | 124
-	// Tracking: keys that the asking node's clients cache, or changes of such keys. It gets no answer, and needs feature level 7.
+	// Tracking: keys that the asking node's clients cache, or changes of such keys. It gets no answer.
 	// Package server/internal/tracking has the bytes.
 	Tracking Question = nested | 125
 	// Outbox: records that the asked node owns -> whether it has delivered them. Package internal/outbox has the bytes.

@@ -17,7 +17,7 @@ const (
 	copiesInSync                // it has compared all copies, and all owners have been there since
 	copiesLost                  // its own copy has damaged rows, which it fetches from the others
 	copiesSlow                  // its hints are only for owners that were up
-	copiesClosed                // it cannot open the partition. Release 0.6 neither sets nor reads this flag
+	copiesClosed                // it cannot open the partition
 )
 
 // Copies says how many partitions have copies that are behind, as all nodes that can be reached know it together.

@@ -125,7 +125,7 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 
 // addRecords gives each entry what the readers of the outbox need.
 func (c *committer) addRecords() error {
-	if c.Options.Outbox.NeedsParts() && c.Options.AllHave(wire.FeatureLevel7) {
+	if c.Options.Outbox.NeedsParts() {
 		cut, err := c.issue(0, 1) // the evaluation may have taken long
 		if err != nil {
 			return err

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/founding"
@@ -173,29 +172,6 @@ func TestTakeIsGivenUp(t *testing.T) {
 		t.Error("a backup was replaced")
 	}
 	if err := s.Close(); err != nil {
-		t.Error(err)
-	}
-}
-
-// A standalone node records no feature level, so only its era shows that release 0.6 would misread its stamps.
-func TestVersionOfANarrowEra(t *testing.T) {
-	dir := t.TempDir()
-	s := open(t, dir)
-	era := object.Era(object.FirstNarrowEra - 1).ID()
-	for i, want := range []int{versionOf06, manifestVersion} {
-		err := s.RaiseCeiling(era.At(object.FirstEraTime))
-		if err != nil {
-			t.Fatal(err)
-		}
-		take := Taking{Name: strconv.Itoa(i), Dir: dir, Progress: none}
-		m, err := take.Take(t.Context(), s, func(*founding.Document) {})
-		if err != nil || m.Version != want {
-			t.Errorf("era %#x: %+v, %v; want version %d", era, m, err, want)
-		}
-		era, _ = era.Next(true)
-	}
-	err := s.Close()
-	if err != nil {
 		t.Error(err)
 	}
 }

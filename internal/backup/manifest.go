@@ -21,7 +21,6 @@ import (
 const (
 	manifestName    = "BACKUP.json"
 	manifestVersion = 7 // 2: the rows are of store format 4. 3: of store format 8. From 4 on: they may have the forms of that feature level
-	versionOf06     = 6 // the latest that release 0.6 reads
 	rowsName        = "rows"
 )
 

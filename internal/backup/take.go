@@ -16,7 +16,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
@@ -97,9 +96,7 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	copied(ring)
-	if m.Version, err = versionOf(store, m.Ceiling.Era()); err != nil {
-		return nil, err
-	}
+	m.Version = manifestVersion
 	known := new(checksums)
 	if t.Staged {
 		known = readChecksums(t.Dir, m.Node)
@@ -116,16 +113,6 @@ func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	return m, m.Write(dir)
-}
-
-// versionOf returns the manifest version of a store's finished copy. Members of release 0.6 must read the backups of an unfinished upgrade.
-// A node without peers records no level, but may have begun a narrow era.
-func versionOf(store member.Store, era object.Era) (int, error) {
-	level, err := member.FeatureLevelOf(store)
-	if level == wire.FeatureLevel6 || era < object.FirstNarrowEra {
-		return versionOf06, err
-	}
-	return manifestVersion, err
 }
 
 // makeDir returns the new, empty directory of the backup.

@@ -160,11 +160,8 @@ func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	if db, err := strconv.ParseUint(value, 10, 8); row.Name == "feed.db" && err == nil && int(db) != now.FeedDB {
 		return s.ring.checkFeed(uint8(db))
 	}
-	switch on := row.Name == "backup.continuous" && value == "yes" && !now.BackupContinuous; {
-	case on && now.BackupTo == "":
+	if row.Name == "backup.continuous" && value == "yes" && !now.BackupContinuous && now.BackupTo == "" {
 		return errors.New("the continuous backup needs a repository: start all nodes with backup.to first")
-	case on && !s.ring.upgraded():
-		return errors.New("the continuous backup needs a release after 0.6 on all nodes: finish the upgrade first")
 	}
 	chooses := row.Name == "feed.prefixes" && value != now.FeedPrefixes || row.Name == "feed.events" && value != now.FeedEvents
 	if chooses && now.FeedDB != 0 && !s.ring.reachesAll() {

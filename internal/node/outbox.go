@@ -18,7 +18,6 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
@@ -135,11 +134,8 @@ func (r *outboxRole) close() {
 
 // checkFeed implements ringView. A member that misses the setting would acknowledge writes without their events.
 func (n *Node) checkFeed(db uint8) error {
-	switch {
-	case !n.reachesAll():
+	if !n.reachesAll() {
 		return errors.New("the feed can be turned on only while all nodes are reachable")
-	case !n.upgraded():
-		return errors.New("the feed needs a release after 0.6 on all nodes: finish the upgrade first")
 	}
 	foreign := false
 	for cursor, more := uint64(0), true; more && !foreign; more = cursor != 0 {
@@ -156,9 +152,6 @@ func (n *Node) checkFeed(db uint8) error {
 	}
 	return nil
 }
-
-// upgraded implements ringView.
-func (n *Node) upgraded() bool { return n.core.AllHave(wire.FeatureLevel7) }
 
 // outboxes samples the section of each reader; nil while the node is starting.
 func (n *Node) outboxes() []adminapi.Outbox {
@@ -201,10 +194,8 @@ func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, fai
 		Reader: reader, State: adminapi.ReaderOff, Records: s.Records, Bytes: s.Bytes, Delivered: s.Delivered,
 		MaxBytes: n.settings.current().OutboxMaxBytes, Full: on && n.core.Outbox().Full(section),
 	}
-	if on && n.upgraded() {
+	if on {
 		o.State = adminapi.ReaderOn
-	} else if on {
-		o.State = adminapi.ReaderWaiting
 	}
 	if s.Undelivered != 0 {
 		o.LagMs = max(n.core.Present().Sub(s.Undelivered), 0)

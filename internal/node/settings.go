@@ -52,8 +52,6 @@ type settingsOptions struct {
 type ringView interface {
 	// reachesAll reports whether all members are reachable.
 	reachesAll() bool
-	// upgraded reports whether all members are known to run a release after 0.6.
-	upgraded() bool
 	// checkFeed returns why the change feed cannot begin in a database. It may wait for other nodes.
 	checkFeed(db uint8) error
 }

@@ -17,11 +17,9 @@ import (
 )
 
 // members is a ringView.
-type members struct{ down, old bool }
+type members struct{ down bool }
 
 func (m *members) reachesAll() bool { return !m.down }
-
-func (m *members) upgraded() bool { return !m.old }
 
 func (*members) checkFeed(uint8) error { return nil }
 
@@ -260,13 +258,11 @@ func TestRequirePassIsShownOnlyWhereItIsKnown(t *testing.T) {
 func TestContinuousBackupIsChecked(t *testing.T) {
 	for _, c := range []struct {
 		to      string
-		old     bool
 		refusal string
-	}{{"", false, "backup.to"}, {"/backups", true, "finish the upgrade"}, {"/backups", false, ""}} {
+	}{{"", "backup.to"}, {"/backups", ""}} {
 		cfg := conf.Default()
 		cfg.BackupTo = c.to
 		s := standalone(cfg)
-		s.ring = &members{old: c.old}
 		err := s.Set([]server.ConfigItem{{Name: "backup.continuous", Value: "yes"}})
 		if s.current().BackupContinuous != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 			t.Errorf("CONFIG SET with %+v: %v", c, err)

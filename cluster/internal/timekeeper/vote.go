@@ -22,30 +22,26 @@ func voteAt(t hlc.Times) Vote {
 	return Vote{Wall: t.Wall, Present: t.Present, Era: t.EraID, Confirmed: t.Confirmed}
 }
 
-// A vote is Wall, Present, the object.Era, Confirmed and the EraID. Release 0.6 neither sends nor reads the EraID.
-const voteLenOf06, voteLen = 8 + 8 + 1 + 1, voteLenOf06 + 2
+// A vote is Wall, Present, the object.Era, Confirmed and the EraID. The object.Era is no longer read.
+const voteLen = 8 + 8 + 1 + 1 + 2
 
 func (v Vote) encode() []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteLen), uint64(v.Wall))
 	b = append(binary.BigEndian.AppendUint64(b, uint64(v.Present)), byte(v.Era.At(0).Era()), 0)
 	if v.Confirmed {
-		b[voteLenOf06-1] = 1
+		b[17] = 1
 	}
 	return binary.BigEndian.AppendUint16(b, uint16(v.Era))
 }
 
 func decodeVote(body []byte) (v Vote, ok bool) {
-	if len(body) < voteLenOf06 {
+	if len(body) < voteLen {
 		return v, false
 	}
-	v = Vote{
+	return Vote{
 		Wall: int64(binary.BigEndian.Uint64(body)), Present: int64(binary.BigEndian.Uint64(body[8:])),
-		Era: min(object.Era(body[16]), object.LastEra).ID(), Confirmed: body[17] != 0,
-	}
-	if len(body) >= voteLen {
-		v.Era = object.EraID(binary.BigEndian.Uint16(body[voteLenOf06:])).At(0).EraID()
-	}
-	return v, true
+		Confirmed: body[17] != 0, Era: object.EraID(binary.BigEndian.Uint16(body[18:])).At(0).EraID(),
+	}, true
 }
 
 // Answer is a vote that was cast between two readings of the asking node's monotonic clock.

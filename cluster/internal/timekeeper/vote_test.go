@@ -60,14 +60,11 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-func TestVoteHasItsEraForBothReleases(t *testing.T) {
+func TestVoteHasItsEra(t *testing.T) {
 	wide := object.Era(20).ID()
 	narrow, _ := wide.Next(true)
 	if got, _ := decodeVote(Vote{Era: narrow}.encode()); got.Era != narrow {
 		t.Errorf("a narrow era arrives as %#x", got.Era)
-	}
-	if got, ok := decodeVote(Vote{Era: wide}.encode()[:voteLenOf06]); !ok || got.Era != wide {
-		t.Errorf("the era of release 0.6 arrives as %#x", got.Era)
 	}
 }
 

@@ -91,7 +91,6 @@ func TestJudge(t *testing.T) {
 		"a late feed":      {ringOf(3), feeding(Outbox{LagMs: 61_000, Failure: "why"}, false), Degraded, false, "1m1s behind on n2. The latest error: why.", runWait},
 		"a full outbox":    {ringOf(3), feeding(Outbox{Full: true}, false), Degraded, false, "n2 (h:2) has a full outbox", runWait},
 		"a partial feed":   {ringOf(3), feeding(Outbox{State: ReaderOff}, false), Degraded, false, "n2 (h:2) has the feed turned off", "all nodes."},
-		"an early feed":    {ringOf(3), feeding(Outbox{State: ReaderWaiting}, false), Healthy, true, "misses all writes", ""},
 		"a busy archive":   {ringOf(3), archiving(Outbox{LagMs: 20_000}), Healthy, true, "All 3", ""},
 		"a late archive":   {ringOf(3), archiving(Outbox{LagMs: 61_000}), Healthy, true, "continuous backup is 1m1s behind on n2", ""},
 		"a failed upload":  {ringOf(3), archiving(Outbox{Failure: "no space"}), Healthy, true, "upload the continuous backup: no space", ""},

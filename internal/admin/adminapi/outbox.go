@@ -14,9 +14,8 @@ type ReaderState string
 
 // The states of a reader.
 const (
-	ReaderOff     ReaderState = "off"
-	ReaderOn      ReaderState = "on"
-	ReaderWaiting ReaderState = "waiting" // it is turned on, but a member may run an older release
+	ReaderOff ReaderState = "off"
+	ReaderOn  ReaderState = "on"
 )
 
 // ArchiveReader is the reader of the continuous backup.
@@ -85,9 +84,7 @@ func (j *judgement) outboxes(live []Member, reader string) {
 	}
 	in := func(s ReaderState) []Member { return having(func(o Outbox) bool { return o.State == s }) }
 	name := ReaderName(reader)
-	if len(in(ReaderWaiting)) > 0 { // no fault, because a rolling upgrade waits for a healthy ring
-		j.find(Healthy, "The "+name+" is turned on, but misses all writes until every member runs a release after 0.6.", "")
-	} else if off := in(ReaderOff); len(off) > 0 && len(in(ReaderOn)) > 0 {
+	if off := in(ReaderOff); len(off) > 0 && len(in(ReaderOn)) > 0 {
 		j.find(Degraded, j.subject(off, "has", "have")+" the "+name+" turned off, so it misses writes.", "Turn the "+name+" on with CONFIG SET, which reaches all nodes.")
 	}
 	if reader == ArchiveReader {

@@ -163,7 +163,7 @@ type Member struct {
 	TimeUnconfirmed  bool  `json:"time_unconfirmed,omitempty"`   // as in NodeStats
 	ClosedPartitions int   `json:"partitions_closed,omitempty"`  // as in NodeStats
 
-	Closed []int `json:"closed,omitempty"` // the numbers of these partitions; unknown for a node of release 0.6
+	Closed []int `json:"closed,omitempty"` // the numbers of these partitions
 
 	// Replaces is the id of the member that a waiting node is to replace. With ReplaceError it is the text of the node's setting replace.
 	Replaces     string `json:"replaces,omitempty"`

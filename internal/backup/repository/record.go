@@ -39,7 +39,7 @@ type Backup struct {
 	Damage   string `json:"-"` // the damage that is known without reading the files; empty: none
 }
 
-// Checkpoint has the facts that a replay needs. They are not in the manifest, because release 0.6 refuses a manifest with unknown fields.
+// Checkpoint has the facts that a replay needs. They are not in the manifest, because older releases refuse a manifest with unknown fields.
 type Checkpoint struct {
 	// Taken begins before the checkpoint, and includes its latest stamp.
 	Taken archive.Period `json:"taken,omitzero"`

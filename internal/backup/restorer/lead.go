@@ -90,12 +90,6 @@ func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p ad
 	p = r.askAll(o)
 	if err := failure(p); err != nil {
 		r.askAll(order{Step: stepCancel, ID: o.ID})
-		switch o.Step {
-		case stepReplay:
-			err = fmt.Errorf("%w\nIf a node runs an older release, upgrade it: that release does not know --at", err)
-		case stepMerge:
-			err = fmt.Errorf("%w\nIf a node runs an older release, upgrade it: that release restores only onto as many nodes as the backup has", err)
-		}
 		return p, err
 	}
 	p.Name, p.Began, p.Absent, p.Reshaped = b.Name, b.Began, len(b.Missing), o.Step != stepPrepare

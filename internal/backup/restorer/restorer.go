@@ -82,8 +82,8 @@ type step string
 const (
 	stepProbe   step = "probe"   // say whether a restore may begin
 	stepPrepare step = "prepare" // begin to download one member
-	stepMerge   step = "merge"   // begin to merge the node's share from all members; older releases refuse it
-	stepReplay  step = "replay"  // stepMerge with a Point, which older releases would ignore
+	stepMerge   step = "merge"   // begin to merge the node's share from all members
+	stepReplay  step = "replay"  // stepMerge with a Point
 	stepPoll    step = "poll"
 	stepCheck   step = "check" // say whether the node may switch
 	stepSwitch  step = "switch"

@@ -44,22 +44,6 @@ func TestFeedOnCluster(t *testing.T) {
 	c.want("OK", "config set feed.db off")
 }
 
-func TestFeedWaitsForTheUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs the last release")
-	}
-	o := fewPartitions()
-	o.Binary = harness.LastRelease(t)
-	ring := harness.StartRing(t, 2, o)
-	n := ring.Nodes[0]
-	n.Stop()
-	n.SetBinary("")
-	n.StartWith("--feed.db", "15")
-	ring.AwaitAll()
-	awaitStatus(t, n, "misses all writes")
-	dial(t, n.Forward).want("finish the upgrade", "config set feed.db 14")
-}
-
 func TestLeaveWaitsForTheOutbox(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it moves data")

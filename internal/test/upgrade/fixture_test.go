@@ -35,7 +35,8 @@ type release struct {
 func releases() []release {
 	return []release{
 		{1, "933ea77"}, {2, "607398c"}, {3, "c0c2524"}, {4, "cb618e26"}, {5, "a5cd2778"}, {6, "a753ab6c"}, {7, "84e01ebe"},
-		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, "f3f76b0d"}, {13, harness.LastCommit},
+		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, "f3f76b0d"}, {13, "8cd55516"},
+		{14, harness.LastCommit},
 	}
 }
 
@@ -44,6 +45,7 @@ func release02() release { return releases()[2] }
 func release03() release { return releases()[7] }
 func release04() release { return releases()[10] }
 func release05() release { return releases()[11] }
+func release06() release { return releases()[12] }
 
 func (r release) standalone() string { return fmt.Sprintf("format%d", r.format) }
 func (r release) cluster() string    { return "cluster-" + r.commit }
@@ -132,7 +134,7 @@ func TestMakeFixtures(t *testing.T) {
 	for _, r := range releases() {
 		t.Run(r.standalone(), func(t *testing.T) { makeStandalone(t, r) })
 	}
-	for _, r := range []release{release02(), release03(), release04(), release05()} {
+	for _, r := range []release{release02(), release03(), release04(), release05(), release06()} {
 		t.Run(r.cluster(), func(t *testing.T) { makeCluster(t, r) })
 	}
 }

@@ -35,7 +35,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	for _, size := range sizes {
 		t.Run(fmt.Sprint(size, "nodes"), func(t *testing.T) {
-			ring := startLastRelease(t, size)
+			ring := startLastRelease(t, size, "--feed.db", "15")
 			l := startLoad(t, ring)
 			l.runPhase()
 			for i, n := range ring.Nodes {
@@ -44,9 +44,9 @@ func TestRollingUpgrade(t *testing.T) {
 				l.runPhase()
 				l.checkLinearWorks()
 				l.checkFlush(ring)
+				l.checkFeed(ring)
 				t.Logf("node %d is upgraded: %d steps so far, %d failed during restarts", i+1, l.succeeded.Load(), l.excused.Load())
 			}
-			l.checkFeed(ring)
 			l.stop()
 			for _, c := range l.clients {
 				harness.Must(t, l.verifyAll(t.Context(), c))
@@ -240,13 +240,13 @@ func (l *load) checkFlush(ring *harness.Ring) {
 	}
 }
 
-// checkFeed turns the change feed on. It must name each of the load's ledgers, and have one event for each write through each node.
+// checkFeed checks that the change feed names each of the load's ledgers, and has one event for each write through each node.
 func (l *load) checkFeed(ring *harness.Ring) {
 	const keys = 20
 	ctx, feed := l.t.Context(), connect(l.t, ring.Nodes[0], 15)
-	harness.Must(l.t, l.clients[0].ConfigSet(ctx, "feed.db", "15").Err())
+	prefix := fmt.Sprint("fed:", l.restarts.Load(), ":")
 	for i := range keys * len(l.clients) {
-		_, err := pick([]sender{plainly, inMulti, inScript})(ctx, l.clients[i/keys], []command{{"SET", fmt.Sprint("fed:", i%keys), i}})
+		_, err := pick([]sender{plainly, inMulti, inScript})(ctx, l.clients[i/keys], []command{{"SET", fmt.Sprint(prefix, i%keys), i}})
 		harness.Must(l.t, err)
 	}
 	harness.Eventually(l.t, harness.Patience, "the events of the feed", func() error {
@@ -256,8 +256,8 @@ func (l *load) checkFeed(ring *harness.Ring) {
 			events[strings.SplitAfter(fmt.Sprint(e.Values["key"]), "}")[0]]++ // a ledger's keys begin with its hash tag
 		}
 		for i := range keys {
-			n := events[fmt.Sprint("fed:", i)]
-			err = cmp.Or(err, harness.Unless(n == len(l.clients), "fed:%d has %d events", i, n))
+			n := events[fmt.Sprint(prefix, i)]
+			err = cmp.Or(err, harness.Unless(n == len(l.clients), "%s%d has %d events", prefix, i, n))
 		}
 		for _, ledger := range l.Ledgers {
 			err = cmp.Or(err, harness.Unless(events[ledger.Key] > 0, "%s has no event", ledger.Key))

@@ -17,7 +17,7 @@ import (
 var intendedPackages string
 
 func main() {
-	release := flag.String("release", "010f5807,41b0ddc7,f3f76b0d,8cd55516", "the commits whose public packages must stay compatible, oldest first, with commas")
+	release := flag.String("release", "010f5807,41b0ddc7,f3f76b0d,8cd55516,6b5f5ffb", "the commits whose public packages must stay compatible, oldest first, with commas")
 	root := flag.String("root", "../../..", "the root of the repository")
 	flag.Parse()
 	err := check(*root, strings.Split(*release, ",")...)

@@ -647,11 +647,6 @@ func TestCopiesWithoutAReplica(t *testing.T) {
 			lose(w, func(_, to object.NodeID) bool { return to == node })
 			return allKeys
 		},
-		"a member runs an older release": func(w *servertest.Cluster, c, _ *servertest.Client, _ object.NodeID) string {
-			w.NoFeatureLevel.Store(true)
-			c.Want("nil", "GET", "k")
-			return "k"
-		},
 	} {
 		servertest.RunVirtual(t, name, func(t *testing.T) {
 			var spy trackerSpy

@@ -99,7 +99,7 @@ const eventCopies = 6
 // Events returns the feed's events of an evaluated write; nil while the feed is off.
 func Events(r *request.Call, o *local.Options) (*outbox.Events, error) {
 	filter := o.Outbox.Filter()
-	if filter == nil || !o.AllHave(wire.FeatureLevel7) {
+	if filter == nil {
 		return nil, nil
 	}
 	events := &outbox.Events{Filter: filter}
