@@ -49,6 +49,7 @@ type entry struct {
 	rtt     time.Duration
 	link    linkState
 	met     object.Incarnation // the latest life that the link has met
+	linked  bool               // the link to its present life has been up
 	nextAsk time.Time          // it is not pinged before this time
 
 	up     bool      // State would be Alive without hold-down
@@ -114,6 +115,7 @@ func (t *table) rose(now time.Time, id object.NodeID, a announcement, addr strin
 			t.fell(now, e)
 		}
 		e.proven, e.misses, e.nextAsk, e.since = false, 0, time.Time{}, now
+		e.linked = known || e.linked && !restarted
 		if restarted || e.link == linkUp {
 			e.link = linkUnknown // a link that is down stays so within a life until it is reported up
 		}
@@ -193,6 +195,7 @@ func (t *table) reported(now time.Time, id object.NodeID, up bool) bool {
 	}
 	news := e.link != linkUp || e.misses > 0
 	e.link, e.proven, e.misses, e.heard = linkUp, true, 0, now
+	e.noteLink()
 	return news
 }
 
@@ -200,7 +203,13 @@ func (t *table) reported(now time.Time, id object.NodeID, up bool) bool {
 func (t *table) linkMet(id object.NodeID, inc object.Incarnation) {
 	if e := t.entries[id]; e != nil {
 		e.met = inc
+		e.noteLink()
 	}
+}
+
+// noteLink sets linked. The link to an earlier life can seem up until it times out, and does not count.
+func (e *entry) noteLink() {
+	e.linked = e.linked || e.link == linkUp && (e.met == 0 || e.met >= e.told.incarnation)
 }
 
 // judge decides the state of every member, and reports whether anything has changed since its last call, load and times aside.
@@ -220,6 +229,8 @@ func (t *table) judge(now time.Time) bool {
 			e.upped = now
 		case e.up && doubt == Unheard && now.Sub(e.upped) < stale:
 			// Others tell late of the failure that it has returned from.
+		case doubt == LinkDown && !e.linked:
+			// A starting node answers gossip before it accepts links. It has not been used yet, so it has not failed.
 		case e.up && state != Alive && state != Left:
 			t.fell(now, e)
 		}

@@ -3,6 +3,7 @@ package gossip
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +49,55 @@ func TestHoldDownLeavesAMajority(t *testing.T) {
 	want("3 has flapped more", "true false")
 }
 
+// Gossip and the link notice a quick restart in any order, and the link to the new life may fail at first.
+func TestRestartIsOneFailure(t *testing.T) {
+	for _, c := range []struct {
+		events string
+		falls  int // for each restart
+	}{
+		{"down heard met up", 1},
+		{"down heard down up met", 1},
+		{"heard down up met", 1},
+		{"heard up down up met", 1}, // the link to the old life has not timed out yet
+		{"down up met heard", 1},
+		{"goodbye down heard down up met", 0},
+	} {
+		now, life := time.Unix(1000, 0), object.Incarnation(1)
+		table := newTable(1, DefaultHoldDown())
+		play := func(events string) {
+			for event := range strings.FieldsSeq(events) {
+				now = now.Add(100 * time.Millisecond)
+				switch event {
+				case "up", "down":
+					table.reported(now, 2, event == "up")
+				case "met":
+					table.linkMet(2, life)
+				case "goodbye":
+					table.parting(2, life-1)
+				case "heard":
+					table.rose(now, 2, announcement{incarnation: life}, "")
+					table.judge(now)
+					table.answered(now, 2, life, time.Millisecond)
+				}
+				table.judge(now)
+			}
+		}
+		for id := object.NodeID(3); id <= 4; id++ { // without them, this node would blame itself
+			table.rose(now, id, announcement{incarnation: 1}, "")
+			table.reported(now, id, true)
+		}
+		play("heard down up met")
+		for restarts := 1; restarts <= 3; restarts++ {
+			life++
+			play(c.events)
+			e, want := table.entries[2], restarts*c.falls
+			if len(e.falls) != want || (e.doubt == Flapping) != (want == 3) {
+				t.Errorf("%s, restart %d: %d failures, want %d; the doubt is %v", c.events, restarts, len(e.falls), want, e.doubt)
+			}
+		}
+	}
+}
+
 // Gossip remembers nodes that have left the ring, and hears nodes that wait for admission. They own no partition.
 func TestHoldDownIgnoresNodesOutsideTheRing(t *testing.T) {
 	now := time.Now()
@@ -71,6 +121,7 @@ func TestHoldDownNeedsASpareReplica(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		g := cluster(t, n, 3)[0]
 		g.ReportLink(2, true)
+		g.ReportLink(3, true)
 		for range 3 {
 			g.ReportLink(3, false)
 			g.ReportLink(3, true)

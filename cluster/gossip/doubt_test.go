@@ -160,6 +160,7 @@ func TestFlappingIsHeldDown(t *testing.T) {
 		nodes := cluster(t, n, 4)
 		nodes[0].ReportLink(2, true)
 		nodes[0].ReportLink(3, true)
+		nodes[0].ReportLink(4, true)
 		away := 0
 		for i := range 6 {
 			nodes[0].ReportLink(4, false)

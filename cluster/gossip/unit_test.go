@@ -108,7 +108,7 @@ func TestLateListsAreNoFailure(t *testing.T) {
 		tab.judge(now)
 	}
 	tab.rose(now, 2, announcement{Meta: Meta{Weight: 1}, incarnation: 5}, "a:1")
-	tab.answered(now, 2, 5, 0)
+	tab.reported(now, 2, true)
 	list()
 	expect := func(when string, state State, falls int) {
 		t.Helper()
