@@ -69,7 +69,7 @@ func placeSettings() []Setting {
 			codec: address(true, false, func(c *Config) *string { return &c.Gossip }),
 		}, {
 			Name: "advertise", Group: groupPlaces,
-			Doc:   "Host, or host:port, that cluster clients connect to. Not set: the address of `listen`. If that is a wildcard, the machine's first address that is not loopback.",
+			Doc:   "Host, or host:port, that cluster clients connect to. Not set: the address of `listen`. If that is a wildcard, [the address that leads to the other nodes](install.md#announced-addresses).",
 			codec: advertised(func(c *Config) *string { return &c.Advertise }),
 		},
 	}

@@ -24,6 +24,8 @@ import (
 type Machine struct {
 	Charter Charter
 	Self    object.NodeID
+	// Unheard says why gossip does not show the founder with a name. It may be nil, or return an empty text.
+	Unheard func(founder string) string
 
 	agreed *Document              // the ring that this node has voted for; nil: none yet
 	voted  map[object.NodeID]bool // members seen to have voted for it
@@ -44,10 +46,18 @@ type Sighting struct {
 // Verdict is what the driver has to do next.
 type Verdict struct {
 	Missing []string  // founders to wait for, each with the reason
+	Absent  []Absence // the same founders and reasons
 	Odd     []string  // nodes that do not fit, each with the reason
 	Agree   *Document // store this ring and announce it: a vote
 	Formed  bool
 	Refused error // this node must stop
+}
+
+// Absence is a founder to wait for.
+type Absence struct{ Founder, Why string }
+
+func (v *Verdict) miss(founder, why string) {
+	v.Missing, v.Absent = append(v.Missing, founder+" ("+why+")"), append(v.Absent, Absence{founder, why})
 }
 
 // Waiting lists the missing founders as text.
@@ -65,7 +75,7 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 	for i, name := range f.Charter.Founders {
 		s, why := f.founderAt(at[i], seen)
 		if s == nil {
-			v.Missing = append(v.Missing, name+" ("+why+")")
+			v.miss(name, f.explain(name, why))
 			continue
 		}
 		if difference := f.difference(s); difference != "" {
@@ -78,7 +88,7 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 		}
 		same++
 		if !s.Alive {
-			v.Missing = append(v.Missing, name+" ("+s.Why+")")
+			v.miss(name, s.Why)
 			continue
 		}
 		founders = append(founders, s)
@@ -97,13 +107,21 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 	return v
 }
 
-// founderAt finds the one node that is up at a founder's address.
+// explain returns why, or if that is empty the reason why gossip does not show a founder.
+func (f *Machine) explain(founder, why string) string {
+	if why == "" && f.Unheard != nil {
+		why = f.Unheard(founder)
+	}
+	return cmp.Or(why, "not heard of")
+}
+
+// founderAt finds the one node that is up at a founder's address. The reason is empty if gossip shows no node there.
 func (f *Machine) founderAt(at netip.AddrPort, seen []Sighting) (*Sighting, string) {
 	if !at.IsValid() {
 		return nil, "its name has no address"
 	}
 	var found *Sighting
-	why := "not heard of"
+	why := ""
 	for i := range seen {
 		s := &seen[i]
 		switch {
@@ -174,7 +192,7 @@ func (f *Machine) Vote(d *Document) {
 func (f *Machine) count(at []netip.AddrPort, seen []Sighting) Verdict {
 	var v Verdict
 	for _, m := range f.agreed.Members {
-		why := "not heard of"
+		why := ""
 		for i := range seen {
 			switch s := &seen[i]; {
 			case s.ID != m.ID:
@@ -191,7 +209,8 @@ func (f *Machine) count(at []netip.AddrPort, seen []Sighting) Verdict {
 			}
 		}
 		if !f.voted[object.NodeID(m.ID)] {
-			v.Missing = append(v.Missing, f.nameOf(at, m.Gossip)+" ("+why+")")
+			name := f.nameOf(at, m.Gossip)
+			v.miss(name, f.explain(name, why))
 		}
 	}
 	for i := range seen {

@@ -38,6 +38,8 @@ type Gossip struct {
 	missed atomic.Pointer[Missing]
 	twin   atomic.Bool // another node with this node's id has answered an echo
 
+	seedErrors sync.Map // by seed: the error of the last attempt to join it, or nil
+
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup

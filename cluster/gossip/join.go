@@ -20,7 +20,7 @@ const (
 	reachTimeout = 2 * time.Second
 
 	tryFirst     = 200 * time.Millisecond
-	tryAlone     = 5 * time.Second  // the longest pause while this node knows no other node
+	tryAlone     = 5 * time.Second  // the longest pause while this node knows no other node, or has no ring
 	tryJoined    = 30 * time.Second // and once it knows others, so that two groups which never met find each other
 	tryDeadFirst = time.Second      // memberlist forgets dead members; without these tries a long cut would never heal
 )
@@ -124,8 +124,11 @@ func (g *Gossip) tried(r result) {
 	t := r.t
 	t.busy = false
 	longest := tryJoined
-	if t.seed && !g.hasMembers() {
+	if t.seed && (!g.hasMembers() || g.awaitsRing()) {
 		longest = tryAlone
+	}
+	if t.seed {
+		g.seedErrors.Store(t.addr, r.err)
 	}
 	if r.err == nil {
 		if t.misses > 0 || t.pause == tryFirst {

@@ -23,8 +23,10 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 	tell("waiting for a node of the cluster to answer", true)
 	look := time.NewTicker(time.Second)
 	defer look.Stop()
+	defer c.obstacles.Store(nil)
 	said := ""
 	for {
+		c.obstacles.Store(new(m.joinObstacles(c.Joins)))
 		if err := m.fitsMembers(m.gossip.View()); err != nil {
 			return err
 		}

@@ -23,7 +23,8 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		return nil
 	}
 	id, _, _ := c.store.Identity()
-	f := &founding.Machine{Charter: c.Charter, Self: id}
+	f := &founding.Machine{Charter: c.Charter, Self: id, Unheard: c.gossip.SeedFault}
+	defer c.obstacles.Store(nil)
 	if c.doc != nil {
 		f.Vote(c.doc)
 	}
@@ -59,6 +60,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		if lost != "" {
 			news |= 1
 		}
+		c.obstacles.Store(new(founderObstacles(&v, lost)))
 		tell(strings.Join(append([]string{"waiting for " + v.Waiting()}, v.Odd...), "; ")+lost, told != news)
 		told = news
 		select {
@@ -99,10 +101,7 @@ func sightings(v gossip.View) []founding.Sighting {
 		s := founding.Sighting{
 			Member: RingMember(m),
 			Alive:  m.State == gossip.Alive, Up: m.Up(),
-			Why: m.State.String(), Epoch: m.Epoch, Hash: founding.ConfigHash(m.RingHash), Placement: founding.Placement(m.Placement),
-		}
-		if m.State == gossip.Suspect {
-			s.Why = "heard of, " + m.Doubt.String()
+			Why: whyNotAlive(&m), Epoch: m.Epoch, Hash: founding.ConfigHash(m.RingHash), Placement: founding.Placement(m.Placement),
 		}
 		seen = append(seen, s)
 	}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
@@ -55,6 +56,8 @@ type State struct {
 	gossip  *gossip.Gossip
 	finder  *seedFinder
 	poke    chan struct{} // gossip has a new view. Form reads it first, and the Membership after Connect
+
+	obstacles atomic.Pointer[[]string] // see Obstacles
 }
 
 // Open determines how the node comes to its ring, and checks the settings against the data directory.

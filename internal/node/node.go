@@ -172,7 +172,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if d := n.state.Document(); d != nil {
 		logIgnoredSettings(n.log, cfg, d)
 	}
-	if n.advertise, err = advertise(cfg, ln.clients); err != nil {
+	if n.advertise, err = advertise(ctx, cfg, ln.clients, n.state); err != nil {
 		return nil, err
 	}
 	n.clients, n.forward, n.admin = addr(ln.clients), addr(ln.forward), addr(ln.admin)

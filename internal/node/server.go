@@ -14,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
@@ -25,8 +26,8 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// advertise returns the address that cluster clients are told.
-func advertise(cfg conf.Config, ln net.Listener) (string, error) {
+// advertise returns the address that cluster clients are told. The other ports announce its host too, unless they have their own.
+func advertise(ctx context.Context, cfg conf.Config, ln net.Listener, state *member.State) (string, error) {
 	bound, err := netip.ParseAddrPort(ln.Addr().String())
 	if err != nil {
 		return "", fmt.Errorf("address of --listen: %w", err)
@@ -34,6 +35,11 @@ func advertise(cfg conf.Config, ln net.Listener) (string, error) {
 	local, err := conf.LocalAddrs()
 	if err != nil {
 		return "", err
+	}
+	if cfg.Advertise == "" && bound.Addr().IsUnspecified() {
+		if ip, ok := state.OwnAddress(ctx, local); ok {
+			local = []netip.Addr{ip}
+		}
 	}
 	return cfg.AdvertiseAddr(bound, local)
 }

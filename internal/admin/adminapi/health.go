@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +63,7 @@ func Judge(p *Ring) Health {
 	j.absentMembers()
 	j.liveMembers(p.Members)
 	j.copies()
+	j.sharedAddresses()
 	if j.Verdict == Healthy {
 		j.allWell()
 		j.smallDatacenters()
@@ -106,19 +108,46 @@ func (j *judgement) withoutRing() {
 			j.clocks([]Member{*j.p.Local})
 		}
 	case StateWaiting:
-		j.find(NoQuorum, "This node waits to be admitted to a ring, and serves no keys yet. Ask a member for the health of the ring.",
-			"With rebalance: manual, admit the node at a member. If no member lists it, read its log. Then wait for it: "+runWait)
+		j.find(NoQuorum, "This node waits to be admitted to a ring, and serves no keys yet. Ask a member for the health of the ring.", "")
+		j.obstacles("With rebalance: manual, admit the node at a member. If no member lists it, read its log. Then wait for it: " + runWait)
 	case StateRemoved:
 		j.find(NoQuorum, "This node is no member of the ring any more, and serves no keys.", "Ask a member for the health of the ring.")
 	case StateForming:
 		if len(j.p.Founders) > 0 {
-			j.find(NoQuorum, "The ring is forming, or this node is starting. A new ring needs all of its founders: "+enumerate(j.p.Founders)+".",
-				"Start the founders that are not running, then wait for the ring: "+runWait)
+			j.find(NoQuorum, "The ring is forming, or this node is starting. A new ring needs all of its founders: "+enumerate(j.p.Founders)+".", "")
+			j.obstacles("Wait for the ring: " + runWait)
 			return
 		}
 		fallthrough
 	default:
 		j.find(NoQuorum, "This node is starting, and serves no keys yet.", "Wait for the node: "+runWait)
+	}
+}
+
+// obstacles lists what keeps the node from its ring. next is the next step if nothing does.
+func (j *judgement) obstacles(next string) {
+	j.Reasons, j.Next = append(j.Reasons, j.p.Obstacles...), next
+	if len(j.p.Obstacles) > 0 {
+		j.Next = "Correct the causes above if they last, then wait for the ring: " + runWait
+	}
+}
+
+// sharedAddresses finds live members that send cluster clients to the same address. A dead member shares its address with its replacement.
+func (j *judgement) sharedAddresses() {
+	live := where(j.p.Members, func(m *Member) bool { return m.Alive && m.Client != "" && !m.NoClusterCommands })
+	upgrading := slices.ContainsFunc(live, func(m Member) bool { return m.Version != live[0].Version })
+	for _, first := range live {
+		same := where(live, func(m *Member) bool { return m.Client == first.Client })
+		if len(same) < 2 || same[0].ID != first.ID {
+			continue
+		}
+		// Nodes on loopback serve only their own machine on purpose. A rolling upgrade waits for a healthy ring.
+		verdict := Degraded
+		if at, _ := netip.ParseAddrPort(first.Client); at.Addr().IsLoopback() || upgrading {
+			verdict = Healthy
+		}
+		j.find(verdict, j.subject(same, "", "announce")+" the same address "+first.Client+", so cluster clients cannot reach each of them.",
+			"Set advertise on each of these nodes to an address of its own, and restart them one at a time. To see the addresses: "+runList)
 	}
 }
 

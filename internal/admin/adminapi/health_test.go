@@ -47,6 +47,16 @@ func idle(stage string, left uint32, seconds ...int64) func(*Ring) {
 	}
 }
 
+// announcing gives the first and the third node one address, and may change the third node further.
+func announcing(addr string, change func(*Member)) func(*Ring) {
+	return func(p *Ring) {
+		p.Members[0].Client, p.Members[2].Client = addr, addr
+		if change != nil {
+			change(&p.Members[2])
+		}
+	}
+}
+
 func archiving(second Outbox) func(*Ring) {
 	second.Reader = ArchiveReader
 	return func(p *Ring) { p.Members[1].Outboxes = []Outbox{second} }
@@ -71,41 +81,46 @@ func TestJudge(t *testing.T) {
 		settled      bool
 		reason, next string // the end of the next step
 	}{
-		"a new ring":       {ringOf(3), nil, Healthy, true, "All 3 nodes are up.", ""},
-		"a slow replica":   {ringOf(3), func(p *Ring) { p.Copies.Hinted = 1 }, Healthy, true, "All 3", ""},
-		"closed and alone": {&Ring{State: StateStandalone, Local: &Member{Alive: true, ClosedPartitions: 2}}, nil, NoQuorum, false, "2 partitions have no open copy", runWait},
-		"a full applicant": {ringOf(3), func(p *Ring) { p.Auto, p.Waiting = true, []Member{{ID: "id4", Unwritable: DiskIsFull}} }, Degraded, false, "cannot join: the disk is full", runWait},
-		"a ring of one":    {ringOf(1), nil, Healthy, true, "standalone", ""},
-		"a ring of two":    {ringOf(2), nil, Healthy, true, "only 2 copies, so QUORUM fails while a node is down", ""},
-		"one of two":       {ringOf(2, 2), nil, NoQuorum, false, "Node n2 (h:2) is down.", runWait},
-		"one of three":     {ringOf(3, 3), nil, Degraded, false, "Node n3 (h:3) is down.", runWait},
-		"a minority":       {ringOf(3, 2, 3), nil, NoQuorum, false, "the network is split", runStatus + " --addr h:2"},
-		"two have stopped": {ringOf(3, 2, 3), func(p *Ring) { p.Members[1].State, p.Members[2].State = "left", "left" }, NoQuorum, false, "Nodes n2 and n3 are down.", runWait},
-		"many are down":    {ringOf(20, 4, 5, 6, 7, 8, 9), nil, Degraded, false, "Nodes n4, n5, n6, n7 and 2 more are down.", runWait},
-		"a suspect":        {ringOf(5, 4, 5), func(p *Ring) { p.Members[4].Doubt = "unheard" }, Degraded, false, "Node n4 (h:4) is down. Node n5 (h:5) is suspect: most", runWait},
-		"a wrong clock":    {ringOf(3, 2), func(p *Ring) { p.Members[1].Doubt = DoubtClock }, Degraded, false, "its clock", runWait},
-		"a slow clock":     {ringOf(3), func(p *Ring) { p.Members[1].ClockAheadMs = -60_001 }, Healthy, true, "n2 (h:2) has a clock that is 1m0s behind", "NTP on n2."},
-		"a shared name":    {ringOf(3, 3), func(p *Ring) { p.Members[2].Name = "n1" }, Degraded, false, "Node id3 (h:3) is down.", runWait},
-		"a tier is down":   {ringOf(3), func(p *Ring) { p.Members[1].Tier = TierUnreachable }, Degraded, false, "n2 (h:2) cannot reach the storage tier", "rondo admin tier"},
-		"a busy feed":      {ringOf(3), feeding(Outbox{Records: 9, LagMs: 6000}, false), Healthy, true, "All 3", ""},
-		"a late feed":      {ringOf(3), feeding(Outbox{LagMs: 61_000, Failure: "why"}, false), Degraded, false, "1m1s behind on n2. The latest error: why.", runWait},
-		"a full outbox":    {ringOf(3), feeding(Outbox{Full: true}, false), Degraded, false, "n2 (h:2) has a full outbox", runWait},
-		"a partial feed":   {ringOf(3), feeding(Outbox{State: ReaderOff}, false), Degraded, false, "n2 (h:2) has the feed turned off", "all nodes."},
-		"a busy archive":   {ringOf(3), archiving(Outbox{LagMs: 20_000}), Healthy, true, "All 3", ""},
-		"a late archive":   {ringOf(3), archiving(Outbox{LagMs: 61_000}), Healthy, true, "continuous backup is 1m1s behind on n2", ""},
-		"a failed upload":  {ringOf(3), archiving(Outbox{Failure: "no space"}), Healthy, true, "upload the continuous backup: no space", ""},
-		"an ended range":   {ringOf(3), archiving(Outbox{Full: true, RangeEnded: true}), Healthy, true, "range has ended", ""},
-		"no first backup":  {ringOf(3), archiving(Outbox{RangeMissing: true}), Healthy, true, "first backup", ""},
-		"a late leave":     {ringOf(3), feeding(Outbox{Records: 1}, true), Healthy, false, "n2 (h:2) leaves once its outbox is empty", runWatch},
-		"just killed":      {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},
-		"still starting":   {ringOf(3), func(p *Ring) { p.Members[1].Starting = true }, Degraded, false, "n2 (h:2) is still starting", runWait},
-		"a cut link":       {ringOf(3), func(p *Ring) { p.Members[1].Unreachable = []string{"id3"} }, Degraded, false, "n2 (h:2) cannot reach n3.", runList + " --addr h:2"},
-		"a full disk":      {ringOf(3), func(p *Ring) { p.Members[2].Unwritable = "disk full" }, Degraded, false, "n3 (h:3) refuses writes: disk full.", runWait},
-		"damaged files":    {ringOf(3), func(p *Ring) { p.Members[2].Damaged = true }, Degraded, false, "n3 (h:3) has damaged files", "scrub --watch"},
-		"closed replicas":  {ringOf(3), func(p *Ring) { p.Members[2].ClosedPartitions = 1 }, Degraded, false, "n3 (h:3) cannot open some partitions.", runWait},
-		"damaged rows":     {ringOf(3), func(p *Ring) { p.Copies.Damaged = 2 }, Degraded, false, "2 partitions have a copy with damaged rows", "scrub --watch"},
-		"a backlog":        {ringOf(3), func(p *Ring) { p.Copies.Hinted, p.Copies.Backlog = 1, 1 }, Degraded, false, "1 partition has a copy that missed writes", runWait},
-		"dropped hints":    {ringOf(3), func(p *Ring) { p.Copies.Apart = 1 }, Degraded, false, "until the next repair", "repair --watch"},
+		"a new ring":        {ringOf(3), nil, Healthy, true, "All 3 nodes are up.", ""},
+		"a slow replica":    {ringOf(3), func(p *Ring) { p.Copies.Hinted = 1 }, Healthy, true, "All 3", ""},
+		"closed and alone":  {&Ring{State: StateStandalone, Local: &Member{Alive: true, ClosedPartitions: 2}}, nil, NoQuorum, false, "2 partitions have no open copy", runWait},
+		"a full applicant":  {ringOf(3), func(p *Ring) { p.Auto, p.Waiting = true, []Member{{ID: "id4", Unwritable: DiskIsFull}} }, Degraded, false, "cannot join: the disk is full", runWait},
+		"a ring of one":     {ringOf(1), nil, Healthy, true, "standalone", ""},
+		"a ring of two":     {ringOf(2), nil, Healthy, true, "only 2 copies, so QUORUM fails while a node is down", ""},
+		"one of two":        {ringOf(2, 2), nil, NoQuorum, false, "Node n2 (h:2) is down.", runWait},
+		"one of three":      {ringOf(3, 3), nil, Degraded, false, "Node n3 (h:3) is down.", runWait},
+		"a minority":        {ringOf(3, 2, 3), nil, NoQuorum, false, "the network is split", runStatus + " --addr h:2"},
+		"two have stopped":  {ringOf(3, 2, 3), func(p *Ring) { p.Members[1].State, p.Members[2].State = "left", "left" }, NoQuorum, false, "Nodes n2 and n3 are down.", runWait},
+		"many are down":     {ringOf(20, 4, 5, 6, 7, 8, 9), nil, Degraded, false, "Nodes n4, n5, n6, n7 and 2 more are down.", runWait},
+		"a suspect":         {ringOf(5, 4, 5), func(p *Ring) { p.Members[4].Doubt = "unheard" }, Degraded, false, "Node n4 (h:4) is down. Node n5 (h:5) is suspect: most", runWait},
+		"a wrong clock":     {ringOf(3, 2), func(p *Ring) { p.Members[1].Doubt = DoubtClock }, Degraded, false, "its clock", runWait},
+		"a slow clock":      {ringOf(3), func(p *Ring) { p.Members[1].ClockAheadMs = -60_001 }, Healthy, true, "n2 (h:2) has a clock that is 1m0s behind", "NTP on n2."},
+		"a shared address":  {ringOf(3), announcing("h:9", nil), Degraded, false, "Nodes n1 and n3 announce the same address h:9", runList},
+		"all on loopback":   {ringOf(3), announcing("127.0.0.1:9", nil), Healthy, true, "the same address 127.0.0.1:9", runList},
+		"shared, upgrading": {ringOf(3), announcing("h:9", func(m *Member) { m.Version = "old" }), Healthy, true, "the same address", runList},
+		"a load balancer":   {ringOf(3), announcing("h:9", func(m *Member) { m.NoClusterCommands = true }), Healthy, true, "All 3", ""},
+		"founders not met":  {&Ring{State: StateForming, Founders: []string{"a", "b"}, Obstacles: []string{"Founder b: why."}}, nil, NoQuorum, false, "a and b. Founder b: why.", runWait},
+		"a shared name":     {ringOf(3, 3), func(p *Ring) { p.Members[2].Name = "n1" }, Degraded, false, "Node id3 (h:3) is down.", runWait},
+		"a tier is down":    {ringOf(3), func(p *Ring) { p.Members[1].Tier = TierUnreachable }, Degraded, false, "n2 (h:2) cannot reach the storage tier", "rondo admin tier"},
+		"a busy feed":       {ringOf(3), feeding(Outbox{Records: 9, LagMs: 6000}, false), Healthy, true, "All 3", ""},
+		"a late feed":       {ringOf(3), feeding(Outbox{LagMs: 61_000, Failure: "why"}, false), Degraded, false, "1m1s behind on n2. The latest error: why.", runWait},
+		"a full outbox":     {ringOf(3), feeding(Outbox{Full: true}, false), Degraded, false, "n2 (h:2) has a full outbox", runWait},
+		"a partial feed":    {ringOf(3), feeding(Outbox{State: ReaderOff}, false), Degraded, false, "n2 (h:2) has the feed turned off", "all nodes."},
+		"a busy archive":    {ringOf(3), archiving(Outbox{LagMs: 20_000}), Healthy, true, "All 3", ""},
+		"a late archive":    {ringOf(3), archiving(Outbox{LagMs: 61_000}), Healthy, true, "continuous backup is 1m1s behind on n2", ""},
+		"a failed upload":   {ringOf(3), archiving(Outbox{Failure: "no space"}), Healthy, true, "upload the continuous backup: no space", ""},
+		"an ended range":    {ringOf(3), archiving(Outbox{Full: true, RangeEnded: true}), Healthy, true, "range has ended", ""},
+		"no first backup":   {ringOf(3), archiving(Outbox{RangeMissing: true}), Healthy, true, "first backup", ""},
+		"a late leave":      {ringOf(3), feeding(Outbox{Records: 1}, true), Healthy, false, "n2 (h:2) leaves once its outbox is empty", runWatch},
+		"just killed":       {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},
+		"still starting":    {ringOf(3), func(p *Ring) { p.Members[1].Starting = true }, Degraded, false, "n2 (h:2) is still starting", runWait},
+		"a cut link":        {ringOf(3), func(p *Ring) { p.Members[1].Unreachable = []string{"id3"} }, Degraded, false, "n2 (h:2) cannot reach n3.", runList + " --addr h:2"},
+		"a full disk":       {ringOf(3), func(p *Ring) { p.Members[2].Unwritable = "disk full" }, Degraded, false, "n3 (h:3) refuses writes: disk full.", runWait},
+		"damaged files":     {ringOf(3), func(p *Ring) { p.Members[2].Damaged = true }, Degraded, false, "n3 (h:3) has damaged files", "scrub --watch"},
+		"closed replicas":   {ringOf(3), func(p *Ring) { p.Members[2].ClosedPartitions = 1 }, Degraded, false, "n3 (h:3) cannot open some partitions.", runWait},
+		"damaged rows":      {ringOf(3), func(p *Ring) { p.Copies.Damaged = 2 }, Degraded, false, "2 partitions have a copy with damaged rows", "scrub --watch"},
+		"a backlog":         {ringOf(3), func(p *Ring) { p.Copies.Hinted, p.Copies.Backlog = 1, 1 }, Degraded, false, "1 partition has a copy that missed writes", runWait},
+		"dropped hints":     {ringOf(3), func(p *Ring) { p.Copies.Apart = 1 }, Degraded, false, "until the next repair", "repair --watch"},
 		"voters are lost": {ringOf(5, 4, 5), func(p *Ring) { p.Voters = []string{"id1", "id4", "id5"} },
 			Degraded, false, "cannot change", "recover --help. Then wait: " + runWait},
 

@@ -88,6 +88,9 @@ type Ring struct {
 	Relaxed    []string `json:"relaxed,omitempty"`   // placement rules that cannot be met
 	Members    []Member `json:"members"`
 
+	// Obstacles are sentences about the nodes that keep the queried node from forming or joining a ring.
+	Obstacles []string `json:"obstacles,omitempty"`
+
 	Fallbacks string `json:"fallbacks,omitempty"` // which nodes may keep hints: all or nearest
 	Peers     int    `json:"peers,omitempty"`     // limit on the nodes with which a node shares partitions; 0: none
 
@@ -145,6 +148,8 @@ type Member struct {
 	Sickness    string   `json:"sickness,omitempty"`    // why the other nodes avoid it, such as disk-slow
 	Damaged     bool     `json:"damaged,omitempty"`     // it has damaged rows that no other node can send now
 	Usage       *Usage   `json:"usage,omitempty"`       // nil: not known
+
+	NoClusterCommands bool `json:"no_cluster_commands,omitempty"` // it has cluster.commands: no
 
 	Tier TierState `json:"tier,omitempty"` // empty without a tier
 

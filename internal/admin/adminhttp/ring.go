@@ -188,6 +188,7 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) (adminapi.Rin
 	}
 	if api.node.State != nil {
 		p.Name, p.Founders, p.Configured, p.Slots = api.node.State.Charter.Name, api.node.State.Charter.Founders, api.node.State.Charter.Replicas, api.node.State.Charter.Slots
+		p.Obstacles = api.node.State.Obstacles()
 	}
 	if state != adminapi.StateFormed || m.Core() == nil {
 		p.Local = &adminapi.Member{ID: p.Self, Description: adminapi.Description(api.node.Description), Client: api.node.Advertise, Alive: true}
@@ -211,12 +212,13 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) (adminapi.Rin
 		d := &c.Document.Members[i]
 		a := m.AddressesOf(d, v)
 		vnodes, firsts := c.Holds(a.ID)
-		if g, ok := v.Get(a.ID); ok && g.Doubt == gossip.Foreign && g.Epoch > p.Epoch && c.Document.Stays(d.ID) {
+		g, heard := v.Get(a.ID)
+		if heard && g.Doubt == gossip.Foreign && g.Epoch > p.Epoch && c.Document.Stays(d.ID) {
 			p.LeftBehind = true
 		}
 		state, doubt := standing(m, v, a.ID, alive[a.ID])
 		p.Members = append(p.Members, adminapi.Member{
-			Description: descriptionOf(a), State: state, Doubt: doubt,
+			Description: descriptionOf(a), State: state, Doubt: doubt, NoClusterCommands: g.NoClusterCommands,
 			ID: member.HexID(a.ID), Client: a.Client, Alive: alive[a.ID], Weight: d.Weight, Rack: d.Rack, DC: d.DC,
 			Vnodes: vnodes, Share: float64(vnodes) / float64(p.Partitions*p.Replicas), Firsts: firsts, Primary: primarySlots(t, a.ID), Leaving: d.Leaving,
 		})

@@ -4,6 +4,7 @@ package cli
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -102,6 +103,36 @@ func killOne(t *testing.T, c *testCluster) {
 		eventually(t, func() error { return expect(say(t, c.Nodes[2].Forward, fmt.Sprintf("GET key%d", k)), fmt.Sprint(k)) })
 	}
 	eventually(t, func() error { return expect(say(t, c.Nodes[2].Forward, "AT ALL SET hello again"), "+OK") })
+}
+
+// The status says why a node does not meet each founder or seed, and follows the changes.
+func TestStatusNamesUnmetNodes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	awaitReason := func(node int, want string) {
+		t.Helper()
+		eventually(t, func() error {
+			body, err := adminapi.Client{Addr: c.Nodes[node].Admin}.Get(t.Context(), "/admin/ring")
+			var p adminapi.Ring
+			if err == nil {
+				err = json.Unmarshal(body, &p)
+			}
+			if got := strings.Join(p.Health.Reasons, " "); err == nil && !strings.Contains(got, want) {
+				return fmt.Errorf("the status says %q, want %q", got, want)
+			}
+			return err
+		})
+	}
+	c.start(t, 0)
+	awaitReason(0, "Founder "+c.Nodes[1].Gossip+": not running")
+	c.start(t, 1, "--gossip-key", strings.Repeat("ab", 32))
+	awaitReason(0, "Founder "+c.Nodes[1].Gossip+": running, but refuses gossip")
+
+	c.Nodes[2].Command = withoutFlag(c.Nodes[2].Command, "--founders")
+	c.start(t, 2, "--join", c.Nodes[1].Clients+","+c.Nodes[0].Forward, "--cluster.name", "other")
+	awaitReason(2, "Seed "+c.Nodes[0].Forward+": running, but refuses gossip")
+	c.stop(t, 1)
+	awaitReason(2, "Seed "+c.Nodes[1].Clients+": not running")
 }
 
 // A founder with other settings is refused, and both sides name the reason. The other founders form the ring after it has been
