@@ -35,7 +35,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	for _, size := range sizes {
 		t.Run(fmt.Sprint(size, "nodes"), func(t *testing.T) {
-			ring := startLastRelease(t, size, "--feed.db", "15")
+			ring := startLastRelease(t, size)
 			l := startLoad(t, ring)
 			l.runPhase()
 			for i, n := range ring.Nodes {
@@ -44,7 +44,9 @@ func TestRollingUpgrade(t *testing.T) {
 				l.runPhase()
 				l.checkLinearWorks()
 				l.checkFlush(ring)
-				l.checkFeed(ring)
+				if size == 4 || i == size-1 { // so the load runs beside the last release both with and without the feed
+					l.checkFeed(ring)
+				}
 				t.Logf("node %d is upgraded: %d steps so far, %d failed during restarts", i+1, l.succeeded.Load(), l.excused.Load())
 			}
 			l.stop()
@@ -240,10 +242,11 @@ func (l *load) checkFlush(ring *harness.Ring) {
 	}
 }
 
-// checkFeed checks that the change feed names each of the load's ledgers, and has one event for each write through each node.
+// checkFeed turns the change feed on. It must name each of the load's ledgers, and have one event for each write through each node.
 func (l *load) checkFeed(ring *harness.Ring) {
 	const keys = 20
 	ctx, feed := l.t.Context(), connect(l.t, ring.Nodes[0], 15)
+	harness.Must(l.t, l.clients[0].ConfigSet(ctx, "feed.db", "15").Err())
 	prefix := fmt.Sprint("fed:", l.restarts.Load(), ":")
 	for i := range keys * len(l.clients) {
 		_, err := pick([]sender{plainly, inMulti, inScript})(ctx, l.clients[i/keys], []command{{"SET", fmt.Sprint(prefix, i%keys), i}})
