@@ -5,7 +5,7 @@ run:
   build-tags: [blackbox]
 linters:
   default: none
-  enable: [depguard, errcheck, govet, staticcheck, unused, ineffassign, errorlint, revive, unconvert, nolintlint]
+  enable: [depguard, errcheck, forbidigo, govet, staticcheck, unused, ineffassign, errorlint, revive, unconvert, nolintlint]
   settings:
     # The layers of docs/architecture.md, and the places of the main libraries. A pkg is a prefix, unless it ends in $.
     # Tests may import any package of this module. `make golangci` applies these rules to old lines too.
@@ -147,6 +147,10 @@ linters:
             - "!$test"
           deny:
             - {pkg: github.com/redis/go-redis, desc: a node is no Redis client}
+    forbidigo:
+      forbid:
+        - pattern: ^(os\.(Create|CreateTemp|OpenFile|WriteFile|Rename|Remove|RemoveAll|Mkdir|MkdirAll|MkdirTemp|Link|Symlink|Truncate)|statefile\.(Replace|Write))$
+          msg: the path may lead to another disk by now; use the store's file system, or engine.DirOf
     revive:
       rules:
         - name: exported
@@ -168,5 +172,9 @@ linters:
   exclusions:
     generated: strict
     presets: [std-error-handling]
+    rules:
+      # Only the packages of a running node. Package backup gets its paths from engine.DirOf.
+      - {linters: [forbidigo], path-except: '^(engine|cluster|server|internal/(node|tier|outbox|admin/adminhttp))/'}
+      - {linters: [forbidigo], path: '_test\.go$'}
 formatters:
   enable: [gofmt]

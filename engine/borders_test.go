@@ -27,7 +27,7 @@ func storeBesideState(t *testing.T, w object.Write) (dir string, s *Store) {
 // mixTables rewrites the tables of a closed store without borders, as store format 12 has them.
 func mixTables(t *testing.T, s *Store) {
 	o := s.pebbleOptions()
-	o.FS, o.EventListener, o.Experimental.SpanPolicyFunc = s.opts.FS, nil, nil
+	o.FS, o.EventListener, o.Experimental.SpanPolicyFunc = nil, nil, nil
 	db, err := pebble.Open(s.rowsPath(), o)
 	noError(t, err)
 	lo, hi := []byte{object.SpaceHint}, []byte{0xfe}

@@ -24,6 +24,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/stdx/pinned"
 	"github.com/rondokv/rondo/internal/tier"
 )
 
@@ -39,10 +40,18 @@ type Recovery = damage.Recovery
 // Open opens the store in dir, making it if dir is missing or empty. It takes the directory's lock, verifies manifest and
 // logs before Pebble may change anything, and takes a new incarnation, durable before it returns.
 func Open(dir string, o Options) (*Store, error) {
+	var home *pinned.Dir
+	if o.FS == nil {
+		var err error
+		if home, err = pinDir(dir); err != nil {
+			return nil, err
+		}
+		o.FS = logfs.Pinned(home)
+	}
 	o = o.withDefaults()
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Store{
-		opts: o, dir: dir,
+		opts: o, dir: dir, home: home,
 		latch:      logfs.NewLatch(o.OnFatal),
 		refusal:    refusal{onWritable: o.OnWritable},
 		ending:     make(chan struct{}),
@@ -93,6 +102,7 @@ func Open(dir string, o Options) (*Store, error) {
 	s.wg.Go(s.buffer.RunSort)
 	s.fs.Prepare()
 	s.wg.Go(s.runSync)
+	s.wg.Go(func() { s.watchDir(ctx) })
 	if err := (&bundledBatch{store: s}).redo(); err != nil { // it needs runFlush
 		return nil, errors.Join(s.latch.Fail("open", err), s.Close())
 	}
@@ -166,15 +176,15 @@ func (s *Store) claim() (fresh bool, err error) {
 	}
 	lock, err := fs.Lock(fs.PathJoin(s.dir, lockName))
 	if err != nil {
-		if pe := (*os.PathError)(nil); errors.As(err, &pe) { // the file, not the lock
+		if pe := (*os.PathError)(nil); errors.As(err, &pe) || errors.Is(err, ErrFatal) { // the file, not the lock
 			return false, fmt.Errorf("engine: lock %s: %w", s.dir, err)
 		}
 		return false, fmt.Errorf("%w: %s is open in another process: stop that one, or give this one another --dir (%w)",
 			ErrLocked, s.dir, err)
 	}
 	s.lock = lock
-	makePrivate(s.opts, s.dir)
-	return !ours, nil
+	s.makePrivate()
+	return !ours, s.home.Watch(lockName)
 }
 
 // identify reads the identity, or makes the first one.
@@ -241,6 +251,10 @@ func (s *Store) openRows() error {
 	} else if err := s.inspect(); err != nil {
 		return err
 	}
+	rows, err := s.home.Include(rowsDir)
+	if err != nil {
+		return fmt.Errorf("engine: %w", err)
+	}
 	logs, err := layout.ListLogs(s.opts.FS, s.rowsPath())
 	if err != nil {
 		return err
@@ -281,6 +295,9 @@ func (s *Store) openRows() error {
 	}, s.pacer.Poll, s.latch)
 	if s.opts.Durability != Always {
 		s.group.syncApart(s.fs.Sync)
+	}
+	if err := rows.Watch(lockName); err != nil { // Pebble's lock, which is deleted with the tables
+		return fmt.Errorf("engine: %w", err)
 	}
 	return s.replay(logs)
 }
@@ -395,7 +412,7 @@ func (s *Store) release() error {
 	if s.lock != nil {
 		errs = append(errs, s.lock.Close())
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, s.home.Close())...)
 }
 
 func (s *Store) inspect() error {
@@ -478,7 +495,7 @@ func (s *Store) CloseAt(last object.HLC) error {
 			}
 		})
 	}
-	return errors.Join(err, s.tiering.close(), s.id.close(), s.fs.Close(), s.lock.Close())
+	return errors.Join(err, s.tiering.close(), s.id.close(), s.fs.Close(), s.lock.Close(), s.home.Close())
 }
 
 // dropStaleSides deletes all side rows, unless the identity says that they were written along with every data row. Older builds reset that flag,
@@ -501,9 +518,11 @@ func (s *Store) dropStaleSides() error {
 // makePrivate takes all access to a data directory away from other users: it holds the rows, and the secret in the identity file. The entries
 // are restricted too, because the directory itself may belong to somebody else, as the root of a mounted volume often does. A mode that
 // cannot be changed is logged and does not stop the store.
-func makePrivate(o Options, dir string) {
+func (s *Store) makePrivate() {
+	o := s.opts
 	for _, name := range []string{".", identityName, rowsDir, damage.TornDir, BackupsDir} {
-		if err := restrict(o.FS, o.FS.PathJoin(dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		err := s.home.Do(o.FS.PathJoin(s.dir, name), func(path string) error { return restrict(o.FS, path) })
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			o.Log(fmt.Sprintf("cannot take access away from other users: %v", err))
 		}
 	}

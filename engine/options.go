@@ -93,7 +93,7 @@ type Options struct {
 	// Log receives the few messages for operators. It must be safe for concurrent use.
 	Log func(msg string)
 
-	// FS is the file system; nil means the operating system's.
+	// FS is the file system; nil means the operating system's. Only then does the store stop when its path leads to another directory.
 	FS vfs.FS
 	// BootID returns a name of this run of the kernel ("" = unknown).
 	BootID func() string

@@ -23,6 +23,7 @@ import (
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/engine/sys"
 	"github.com/rondokv/rondo/internal/stdx/loglimit"
+	"github.com/rondokv/rondo/internal/stdx/pinned"
 	"github.com/rondokv/rondo/internal/stdx/recent"
 )
 
@@ -31,6 +32,7 @@ import (
 type Store struct {
 	opts    Options
 	dir     string
+	home    *pinned.Dir // dir, held open; nil if the caller has given Options.FS
 	db      *pebble.DB
 	tree    recent.Value[treeMetrics]
 	fs      *logfs.FS

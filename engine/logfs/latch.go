@@ -20,7 +20,11 @@ func NewLatch(onFatal func(error)) *Latch {
 
 // Fail latches err and returns the latched error, wrapped in ErrFatal.
 func (l *Latch) Fail(op string, err error) error {
-	e := fmt.Errorf("%w: %s: %w", ErrFatal, op, err)
+	return l.Stop(fmt.Errorf("%w: %s: %w", ErrFatal, op, err))
+}
+
+// Stop is like Fail, for an error that wraps ErrFatal already.
+func (l *Latch) Stop(e error) error {
 	if l.first.CompareAndSwap(nil, &e) {
 		close(l.failed)
 		// In a goroutine of its own: the caller may hold locks of Pebble.

@@ -13,13 +13,17 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/rondokv/rondo/engine/sys"
+	"github.com/rondokv/rondo/internal/stdx/pinned"
 )
 
 // osFS is the file system of the operating system. Calls that wait for the disk leave their processor to other goroutines.
-type osFS struct{ vfs.FS }
+type osFS struct {
+	vfs.FS
+	dir *pinned.Dir
+}
 
-// OS returns the file system of the operating system.
-func OS() vfs.FS { return osFS{vfs.Default} }
+// Pinned is like OS, but reaches the files of dir through its handle.
+func Pinned(dir *pinned.Dir) vfs.FS { return osFS{pinnedFS{dir}, dir} }
 
 // Unwrap returns the file system below.
 func (fs osFS) Unwrap() vfs.FS { return fs.FS }
@@ -48,7 +52,7 @@ func (fs osFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 func (fs osFS) OpenDir(name string) (vfs.File, error) { return newOSFile(fs.FS.OpenDir(name)) }
 
 func (fs osFS) Remove(name string) error {
-	if unlink(name) == nil {
+	if fs.dir.Do(name, unlink) == nil {
 		return nil
 	}
 	return fs.FS.Remove(name) // a directory, or the error in the usual words

@@ -2,7 +2,11 @@
 
 package logfs
 
-import "github.com/cockroachdb/pebble/v2/vfs"
+import (
+	"github.com/cockroachdb/pebble/v2/vfs"
 
-// OS returns the file system of the operating system.
-func OS() vfs.FS { return vfs.Default }
+	"github.com/rondokv/rondo/internal/stdx/pinned"
+)
+
+// Pinned is like OS, but reaches the files of dir through its handle.
+func Pinned(dir *pinned.Dir) vfs.FS { return pinnedFS{dir} }

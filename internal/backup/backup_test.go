@@ -5,8 +5,11 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/member"
@@ -149,6 +152,41 @@ func TestRestoredNode(t *testing.T) {
 }
 
 // A node that stops gives up its backup, and leaves nothing that looks like one.
+func TestBackupsAndRestoresStayInTheOpenDirectory(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems refuse the work instead")
+	}
+	dir, o := filepath.Join(t.TempDir(), "data"), small
+	o.SyncInterval = time.Hour // the store does not notice the change
+	s, err := engine.Open(dir, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := errors.Join(os.Rename(dir, dir+".old"), os.MkdirAll(Staging(dir), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	take := func(taking Taking) error {
+		taking.Name, taking.Dir, taking.Progress = "one", dir, none
+		_, err := taking.Take(t.Context(), s, func(*founding.Document) {})
+		return err
+	}
+	standby := Standby{Dir: dir, Pinned: engine.DirOf(s)}
+	fill := func(building string) error { return os.WriteFile(filepath.Join(building, "file"), nil, 0o600) }
+	if err := errors.Join(take(Taking{}), take(Taking{Staged: true}), standby.Build(fill), standby.Choose(), standby.Tidy()); err != nil {
+		t.Fatal(err)
+	}
+	if err := Check(t.Context(), Where(dir+".old", "one"), none); err != nil {
+		t.Error(err)
+	}
+	if found, _ := filepath.Glob(filepath.Join(dir, "*", "*")); len(found) != 1 || found[0] != Staging(dir) {
+		t.Errorf("the other directory has %q", found)
+	}
+	if err := take(Taking{}); err == nil || !strings.Contains(err.Error(), " in "+filepath.Join(dir, engine.BackupsDir)+":") {
+		t.Errorf("the error does not name the operator's path: %v", err)
+	}
+}
+
 func TestTakeIsGivenUp(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/internal/stdx/pinned"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 	"github.com/rondokv/rondo/internal/tier"
 )
@@ -24,6 +26,13 @@ import (
 type Standby struct {
 	Dir  string     // the data directory
 	Tier *tier.Tier // of the running store, for Prepare and Choose; may be nil
+	// Pinned is Dir as the running store has opened it; may be nil.
+	Pinned *pinned.Dir
+}
+
+// inside calls do with a Standby whose Dir leads to the pinned directory.
+func (s Standby) inside(do func(Standby) error) error {
+	return s.Pinned.Do(s.Dir, func(dir string) error { return do(Standby{Dir: dir, Tier: s.Tier}) })
 }
 
 const (
@@ -46,7 +55,7 @@ func (s Standby) path(stage string) string {
 // Prepare lets r.Download make a backup directory, and restores that by Build. It sets r.From and r.Dir.
 func (s Standby) Prepare(ctx context.Context, r Restoring) (out *Restored, err error) {
 	err = s.Build(func(dir string) (err error) {
-		r.From, r.Dir = s.path(stageDownload), dir
+		r.From, r.Dir = filepath.Join(filepath.Dir(dir), stageDownload), dir
 		if out, err = r.restoreBeside(ctx, s.Tier); err != nil {
 			return err
 		}
@@ -56,7 +65,11 @@ func (s Standby) Prepare(ctx context.Context, r Restoring) (out *Restored, err e
 }
 
 // Build discards an earlier restore, and lets fill make a store in an empty directory. After an error nothing is left.
-func (s Standby) Build(fill func(dir string) error) (err error) {
+func (s Standby) Build(fill func(dir string) error) error {
+	return s.inside(func(s Standby) error { return s.build(fill) })
+}
+
+func (s Standby) build(fill func(dir string) error) (err error) {
 	defer s.hold()()
 	if err := s.Discard(); err != nil {
 		return err
@@ -78,7 +91,7 @@ func (s Standby) Build(fill func(dir string) error) (err error) {
 
 // Choose makes the next start switch to the prepared store.
 func (s Standby) Choose() error {
-	err := s.rename(stageReady, stageChosen)
+	err := s.inside(func(s Standby) error { return s.rename(stageReady, stageChosen) })
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrNotPrepared
 	}
@@ -87,18 +100,29 @@ func (s Standby) Choose() error {
 
 // Switch moves a chosen store into the data directory, and reports whether there was one. Call it before every engine.Open: it also
 // completes a switch that a crash has interrupted.
-func (s Standby) Switch() (bool, error) {
+func (s Standby) Switch() (_ bool, err error) {
 	if _, err := os.Stat(s.path(stageChosen)); err != nil {
 		return false, nil // engine.Open explains a directory that cannot be read
 	}
-	if err := (engine.Replacement{Dir: s.Dir, With: s.path(stageChosen), Aside: s.path(stageReplaced)}).Run(); err != nil {
+	dir, err := pinned.Open(s.Dir)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	r := engine.Replacement{Dir: s.Dir, With: s.path(stageChosen), Aside: s.path(stageReplaced), FS: logfs.Pinned(dir)}
+	if _, err := r.FS.Stat(r.With); err != nil { // the path has just changed
+		return false, nil
+	}
+	if err := r.Run(); err != nil {
 		return false, fmt.Errorf("switch to the restored data: %w", err)
 	}
-	return true, os.RemoveAll(s.path(stageChosen))
+	return true, r.FS.RemoveAll(r.With)
 }
 
 // Tidy deletes the replaced store, and the remains of an interrupted Prepare. It keeps a prepared store. REQUIRES: no Prepare is at work.
-func (s Standby) Tidy() error {
+func (s Standby) Tidy() error { return s.inside(Standby.tidy) }
+
+func (s Standby) tidy() error {
 	if _, err := os.Stat(s.path(stageReady)); err == nil {
 		return nil
 	}
@@ -106,7 +130,9 @@ func (s Standby) Tidy() error {
 }
 
 // Discard deletes everything that is prepared.
-func (s Standby) Discard() error {
+func (s Standby) Discard() error { return s.inside(Standby.discard) }
+
+func (s Standby) discard() error {
 	if err := s.rename(stageReady, stageBuilding); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err // a store that is deleted only in part must not count as ready
 	}

@@ -54,6 +54,16 @@ func Where(dir, name string) string { return filepath.Join(dir, engine.BackupsDi
 // Take backs up the store of a node that serves. copied is called once the copy is consistent, with the ring that it is of; what was applied
 // before Take was called is in it then. After an error nothing is left. One backup of a store may be made at a time.
 func (t *Taking) Take(ctx context.Context, store *engine.Store, copied func(*founding.Document)) (m *Manifest, err error) {
+	err = engine.DirOf(store).Do(t.Dir, func(dir string) error {
+		inside := *t
+		inside.Dir = dir
+		m, err = inside.take(ctx, store, copied)
+		return err
+	})
+	return m, err
+}
+
+func (t *Taking) take(ctx context.Context, store *engine.Store, copied func(*founding.Document)) (m *Manifest, err error) {
 	if err := CheckName(t.Name); err != nil {
 		return nil, err
 	}

@@ -254,7 +254,7 @@ func removeStaleSocket(ctx context.Context, path string) error {
 	}
 	c, err := new(net.Dialer).DialContext(ctx, "unix", path)
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return os.Remove(path)
+		return os.Remove(path) //nolint:forbidigo // clients find the socket by this path
 	} else if err != nil {
 		return fmt.Errorf("%w: remove the socket if no process uses it, or choose another path", err)
 	}

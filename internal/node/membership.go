@@ -176,7 +176,8 @@ func (n *Node) noteDeparture() {
 	if hasRows || err != nil {
 		name, text = "REMOVED", "This node was removed from its cluster before it had handed over its data. It cannot return.\n"
 	}
-	err = errors.Join(err, statefile.Replace(filepath.Join(n.settings.current().Dir, name), []byte(text)))
+	write := func(path string) error { return statefile.Replace(path, []byte(text)) } //nolint:forbidigo // Do gives the path
+	err = errors.Join(err, engine.DirOf(n.store).Do(filepath.Join(n.settings.current().Dir, name), write))
 	if err != nil {
 		n.log.Warn("cannot note in the data directory that the node is no longer a member", "reason", err)
 	}

@@ -198,7 +198,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if n.server, err = newServer(cfg, ln, n); err != nil {
 		return nil, err
 	}
-	if err := (backup.Standby{Dir: cfg.Dir}).Tidy(); err != nil {
+	if err := n.standby(cfg).Tidy(); err != nil {
 		n.log.Warn("the remains of a restore were not deleted", "reason", err)
 	}
 	n.outbox.start(ctx, cfg, n)

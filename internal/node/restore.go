@@ -63,6 +63,10 @@ func switchToRestored(cfg conf.Config, log *slog.Logger) error {
 	return err
 }
 
+func (n *Node) standby(cfg conf.Config) backup.Standby {
+	return backup.Standby{Dir: cfg.Dir, Tier: engine.TierOf(n.store), Pinned: engine.DirOf(n.store)}
+}
+
 func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restorer.Restorer {
 	id, _, _ := n.store.Identity()
 	restoring := Restoring(cfg)
@@ -76,7 +80,7 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 	}
 	return restorer.New(restorer.Options{
 		Log: n.log, Self: id, Client: n.advertise, Name: cfg.ClusterName,
-		Standby: backup.Standby{Dir: cfg.Dir, Tier: engine.TierOf(n.store)}, Storage: storage, Restoring: restoring,
+		Standby: n.standby(cfg), Storage: storage, Restoring: restoring,
 		DiskReserve: cfg.DiskReserve,
 		Replicas:    newCharter(cfg).Replicas, PartitionSlots: cfg.PartitionSlots, Peers: cfg.PlacementPeers, Weight: uint32(cfg.Weight),
 		Fit: func(s *engine.Store, was, now *ring.Document) ([]string, error) { return fitSettings(s, was, now) },

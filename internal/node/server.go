@@ -105,7 +105,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		WaitingBytes:     cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Pushers:          n.sizes.Pushers,
 		Users:            users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
-		Version: n.version, ConfigFile: cfg.File, SpoolDir: cfg.Dir,
+		Version: n.version, ConfigFile: cfg.File, SpoolDir: engine.DirOf(n.store).Anchor(),
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {
 			return slices.Concat(startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics())), infoLines("tier_", tierFigures(n.store)), n.outboxInfo())

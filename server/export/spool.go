@@ -51,8 +51,8 @@ func (s *spool) add(rows []byte) (err error) {
 		return nil
 	}
 	if s.file == nil {
-		if s.file, err = os.CreateTemp(s.dir, "export-*.tmp"); err == nil {
-			err = os.Remove(s.file.Name())
+		if s.file, err = os.CreateTemp(s.dir, "export-*.tmp"); err == nil { //nolint:forbidigo // a node passes the anchor of its directory
+			err = os.Remove(s.file.Name()) //nolint:forbidigo // the same
 		}
 	}
 	if err == nil {

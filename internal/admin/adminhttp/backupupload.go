@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup"
@@ -208,7 +209,16 @@ func (api *API) joinUpload(req adminapi.BackupRequest) error {
 
 // uploadBackup makes a copy in the data directory, uploads it, and deletes it.
 func (api *API) uploadBackup(up *upload, paused *pausedBackup) error {
-	b, dir := api.backups, api.node.Backup.Dir
+	return api.inDataDir(func(dir string) error { return api.uploadFrom(dir, up, paused) })
+}
+
+// inDataDir calls do with a name of the directory that the store has locked.
+func (api *API) inDataDir(do func(dir string) error) error {
+	return engine.DirOf(api.node.Store).Do(api.node.Backup.Dir, do)
+}
+
+func (api *API) uploadFrom(dir string, up *upload, paused *pausedBackup) error {
+	b := api.backups
 	up.Rate, up.Source = api.node.BackupRate, backup.NewSource(api.node.Store)
 	up.Progress = func(stored, uploaded int64) {
 		b.update(func(l *adminapi.NodeBackup) { l.Done, l.Uploaded = stored, uploaded })
@@ -240,7 +250,7 @@ func (api *API) unstage() {
 	if api.node.Backup.Dir == "" {
 		return
 	}
-	if err := backup.Unstage(api.node.Backup.Dir); err != nil {
+	if err := api.inDataDir(backup.Unstage); err != nil {
 		api.node.Log.Warn("the local copy of a backup could not be deleted", "error", err)
 	}
 }

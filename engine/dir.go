@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx/pinned"
+)
+
+// DirOf returns the directory that a store has opened and locked. Other code must reach its files there through Dir.Do, since the path may
+// lead to another disk by now. It is nil for a store with Options.FS. The store closes it.
+func DirOf(s *Store) *pinned.Dir { return s.home }
+
+// pinDir opens a data directory, and makes it if it is missing.
+func pinDir(dir string) (*pinned.Dir, error) {
+	home, err := pinned.Open(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		if err := layout.MakeDir(logfs.OS(), dir); err != nil {
+			return nil, err
+		}
+		home, err = pinned.Open(dir)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("engine: %w", err)
+	}
+	return home, nil
+}
+
+// watchDir stops the store when its path leads elsewhere, because the next start would not find its writes. It is not a part of runSync,
+// since the path may lead to a mount that hangs.
+func (s *Store) watchDir(ctx context.Context) {
+	if s.home == nil {
+		return
+	}
+	tick := time.NewTicker(s.opts.SyncInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if err := detach.Do(ctx, nil, func() error { return logfs.CheckDir(s.home) }); errors.Is(err, ErrFatal) {
+			_ = s.latch.Stop(err)
+			return
+		}
+	}
+}
