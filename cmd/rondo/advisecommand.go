@@ -18,7 +18,7 @@ const (
 	exitRemove = 11
 )
 
-// exitStatus ends the process with a status that is a result, not a failure.
+// exitStatus ends the process with a status, and prints nothing more.
 type exitStatus int
 
 // Error implements error.

@@ -1,14 +1,20 @@
 package main
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/stdx/detach"
 	"github.com/rondokv/rondo/internal/stdx/loglimit"
+	"github.com/rondokv/rondo/internal/stdx/logqueue"
 )
 
 // logging is the destination of a node's log lines. Its level may change while the node runs.
@@ -16,9 +22,30 @@ type logging struct {
 	*slog.Logger
 	level *slog.LevelVar
 	limit *loglimit.Handler
-	file  *logFile // nil: the log goes to a stream that this package does not close
+	file  *logFile        // nil: the log goes to a stream that this package does not close
+	queue *logqueue.Queue // in front of file
 }
 
+// logFilePatience limits the time to open or close log.file, whose disk may hang.
+const logFilePatience = 5 * time.Second
+
+// queued returns a writer that never blocks. It reports dropped lines in the format of the log.
+func queued(out io.Writer, cfg conf.Config) *logqueue.Queue {
+	return logqueue.New(out, func(dropped int) []byte {
+		var line bytes.Buffer
+		slog.New(newLogHandler(&line, cfg, nil)).Warn("lines were dropped, because the reader of the log or its disk was too slow", "dropped", dropped)
+		return line.Bytes()
+	})
+}
+
+func newLogHandler(out io.Writer, cfg conf.Config, options *slog.HandlerOptions) slog.Handler {
+	if cfg.LogFormat == conf.LogJSON {
+		return slog.NewJSONHandler(out, options)
+	}
+	return slog.NewTextHandler(out, options)
+}
+
+// openLog returns the log of a node. REQUIRES: stderr does not block.
 func openLog(cfg conf.Config, stderr io.Writer) (*logging, error) {
 	l := &logging{level: new(slog.LevelVar)}
 	l.level.Set(cfg.LogLevel)
@@ -28,14 +55,10 @@ func openLog(cfg conf.Config, stderr io.Writer) (*logging, error) {
 		if err := l.file.reopen(); err != nil {
 			return nil, err
 		}
-		out = l.file
+		l.queue = queued(l.file, cfg)
+		out = l.queue
 	}
-	options := &slog.HandlerOptions{Level: l.level}
-	if cfg.LogFormat == conf.LogJSON {
-		l.limit = loglimit.New(slog.NewJSONHandler(out, options))
-	} else {
-		l.limit = loglimit.New(slog.NewTextHandler(out, options))
-	}
+	l.limit = loglimit.New(newLogHandler(out, cfg, &slog.HandlerOptions{Level: l.level}))
 	l.Logger = slog.New(l.limit)
 	return l, nil
 }
@@ -58,44 +81,47 @@ func (l *logging) Close() error {
 	if l.file == nil {
 		return nil
 	}
-	return l.file.Close()
+	l.queue.Close()
+	return l.file.close(l.file.current.Load())
 }
 
 // logFile is a log file that can be reopened by its name.
 type logFile struct {
-	path string
-
-	mu sync.Mutex
-	f  *os.File
+	path    string
+	current atomic.Pointer[os.File]
 }
 
 // Write implements io.Writer.
 func (l *logFile) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.f.Write(p)
+	for {
+		f := l.current.Load()
+		n, err := f.Write(p)
+		if !errors.Is(err, os.ErrClosed) || f == l.current.Load() {
+			return n, err
+		}
+	}
 }
 
 // reopen opens the file by its name, creating it if needed, and closes the previous one. After an error the previous file stays
 // in use.
 func (l *logFile) reopen() error {
-	next, err := os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
+	next, err := detach.Within(logFilePatience, nil, func() (*os.File, error) {
+		return os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
+	})
 	if err != nil {
 		return fmt.Errorf("log.file: %w", err)
 	}
-	l.mu.Lock()
-	before := l.f
-	l.f = next
-	l.mu.Unlock()
-	if before == nil {
-		return nil
+	if before := l.current.Swap(next); before != nil {
+		return l.close(before)
 	}
-	return before.Close()
+	return nil
 }
 
-// Close implements io.Closer.
-func (l *logFile) Close() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.f.Close()
+func (l *logFile) close(f *os.File) error {
+	ctx, cancel := context.WithTimeout(context.Background(), logFilePatience)
+	defer cancel()
+	if err := detach.Do(ctx, nil, f.Close); err != nil {
+		return fmt.Errorf("log.file: %w", err)
+	}
+	return nil
 }

@@ -65,8 +65,13 @@ func run(ctx context.Context, args []string, p process) int {
 	if answer := exitStatus(0); errors.As(err, &answer) {
 		return int(answer)
 	}
+	return printError(p.err, err)
+}
+
+// printError prints the error that ends the process, and returns the exit status.
+func printError(stderr io.Writer, err error) int {
 	for line := range strings.SplitSeq(explain(err), "\n") {
-		_, _ = fmt.Fprintf(p.err, "rondo: %s\n", line) // stderr is closed: there is nowhere to report it
+		_, _ = fmt.Fprintf(stderr, "rondo: %s\n", line) // stderr is closed: there is nowhere to report it
 	}
 	if f := (*failure)(nil); errors.As(err, &f) {
 		return f.status

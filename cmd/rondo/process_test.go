@@ -264,6 +264,67 @@ func TestBadDirectories(t *testing.T) {
 	}
 }
 
+// The server must start, serve and end with an error, although none of its lines is read.
+func TestBlockedOutput(t *testing.T) {
+	t.Parallel()
+	reader, full, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	defer full.Close()
+	fillPipe(t, full)
+	dir, socket := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "s")
+	c := &child{waited: make(chan error, 1)}
+	c.cmd = exec.CommandContext(t.Context(), os.Args[0], "server", "--dir", dir, "--listen", "127.0.0.1:0", "--unixsocket", "s")
+	c.cmd.Env, c.cmd.Dir, c.cmd.Stdout, c.cmd.Stderr = append(os.Environ(), actAsRondo+"=1"), filepath.Dir(socket), full, full
+	if err := c.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	go func() { c.waited <- c.cmd.Wait() }()
+	conn, err := net.Dial("unix", socket)
+	for tick, limit := time.Tick(10*time.Millisecond), time.Now().Add(patience); err != nil; conn, err = net.Dial("unix", socket) {
+		if now := <-tick; now.After(limit) {
+			t.Fatal(err)
+		}
+	}
+	defer conn.Close()
+	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+		t.Fatal(err)
+	}
+	ask(t, conn, "SET a 1", "+OK\r\n")
+	if err := os.Rename(dir, dir+".old"); err != nil {
+		t.Fatal(err)
+	}
+	if code := c.wait(t); code != 1 {
+		t.Errorf("exit status %d", code)
+	}
+}
+
+func fillPipe(t *testing.T, pipe *os.File) {
+	t.Helper()
+	fd := int(pipe.Fd())
+	err := syscall.SetNonblock(fd, true)
+	for err == nil {
+		_, err = syscall.Write(fd, make([]byte, 512))
+	}
+	if !errors.Is(err, syscall.EAGAIN) || syscall.SetNonblock(fd, false) != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestServerSaysThatItsDirectoryWasDeleted(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	c := startChild(t, dir)
+	if err := errors.Join(os.Rename(dir, dir+".old"), os.RemoveAll(dir+".old")); err != nil {
+		t.Log(err) // the node may have added a file meanwhile
+	}
+	if code := c.wait(t); code != 1 || !strings.Contains(c.stderr.String(), dir+" was deleted, renamed or unmounted. Mount the right disk") {
+		t.Errorf("exit status %d:\n%s", code, c.stderr)
+	}
+}
+
 func TestJSONLog(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "rondo.log")
 	dir := filepath.Join(t.TempDir(), "data")

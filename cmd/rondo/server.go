@@ -38,7 +38,13 @@ in the file that --config names; docs/configuration.md lists them.`,
 			if err != nil {
 				return err
 			}
-			return serve(cmd.Context(), l, p)
+			stdout, stderr := queued(p.out, l.Config), queued(p.err, l.Config)
+			defer stderr.Close()
+			defer stdout.Close()
+			if err := serve(cmd.Context(), l, process{env: p.env, out: stdout, err: stderr}); err != nil {
+				return exitStatus(printError(stderr, err)) // through the queue, or a blocked reader would keep the process alive
+			}
+			return nil
 		},
 	}
 	bindSettings(cmd)
