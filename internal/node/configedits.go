@@ -19,6 +19,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/stdx/detach"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 	"github.com/rondokv/rondo/server/acl"
 )
@@ -45,6 +46,7 @@ type configEdits struct {
 	save    func(state []byte) error
 	log     *slog.Logger
 	atStart map[string]configValue
+	reads   detach.Gate
 
 	mu      sync.Mutex // the catalog takes it, so it is never held during a change of the catalog
 	known   fingerprints
@@ -159,23 +161,42 @@ func (e *configEdits) settleLocked(values map[string]configValue) {
 	}
 }
 
-// rereadLocked updates next from the file. It ignores a file with which the node would not start.
-func (e *configEdits) rereadLocked() {
+// rereadPatience is how long a change of the catalog waits for the file. No further change waits while that read hangs.
+const rereadPatience = 500 * time.Millisecond
+
+// fileVersion is the configuration file as it is now.
+type fileVersion struct {
+	content string
+	cfg     conf.Config
+	names   []string // of the settings in the file
+}
+
+// reread parses the file only if its content is not known.
+func (e *configEdits) reread(known string, covered func(name string) bool) (v fileVersion, err error) {
 	info, err := os.Stat(e.cfg.File)
-	if err != nil || !info.Mode().IsRegular() { // reading a pipe would wait
-		return
+	if err != nil || !info.Mode().IsRegular() { // a pipe has nothing more to read
+		return fileVersion{content: known}, err
 	}
 	content, err := os.ReadFile(e.cfg.File)
-	if err != nil || string(content) == e.file {
-		return
+	if v.content = string(content); err == nil && v.content != known {
+		v.cfg, v.names, err = conf.Reread(e.cfg, covered)
 	}
-	e.file = string(content)
+	return v, err
+}
+
+// rereadLocked updates next from the file. It ignores a file with which the node would not start.
+func (e *configEdits) rereadLocked() {
 	covered := func(name string) bool { return conf.IsGiven(e.source(name)) && !isLineOf(e.cfg.File, e.source(name)) }
-	cfg, inFile, err := conf.Reread(e.cfg, covered)
-	if err != nil {
+	known := e.file
+	now, err := detach.Within(rereadPatience, &e.reads, func() (fileVersion, error) { return e.reread(known, covered) })
+	if errors.Is(err, detach.ErrHangs) {
+		e.log.Warn("the configuration file cannot be read: at the next start, an edit of it may replace the value of a later command", "reason", err)
+	}
+	if err != nil || now.content == known {
 		return
 	}
-	values, err := configValues(cfg, func(name string) bool { return covered(name) || slices.Contains(inFile, name) })
+	e.file = now.content
+	values, err := configValues(now.cfg, func(name string) bool { return covered(name) || slices.Contains(now.names, name) })
 	if err == nil {
 		maps.DeleteFunc(values, func(key string, v configValue) bool { return !e.isEditLocked(key, v) })
 		e.next = values
@@ -270,7 +291,9 @@ func (s *settings) Rewrite() error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	cfg, names := s.commanded()
-	err := conf.Rewrite(cfg, names)
+	ctx, cancel := context.WithTimeout(context.Background(), filePatience)
+	defer cancel()
+	err := detach.Do(ctx, &s.rewrites, func() error { return conf.Rewrite(cfg, names) })
 	if err != nil {
 		return err
 	}

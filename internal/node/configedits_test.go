@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
@@ -91,6 +92,27 @@ func (n *configuredNode) step(t *testing.T, verb, rest string) (err error) {
 		return errors.New("that is not so")
 	}
 	return err
+}
+
+func TestCommandsDoNotWaitForAHangingFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &configuredNode{file: filepath.Join(t.TempDir(), "rondo.yml"), disk: map[string][]byte{}}
+		if err := errors.Join(n.step(t, "file", "maxmemory: 1gb"), n.start(t, nil), n.step(t, "file", "maxmemory: 2gb")); err != nil {
+			t.Fatal(err)
+		}
+		mounted, source := make(chan struct{}), n.settings.edits.source
+		defer close(mounted)
+		n.settings.edits.source = func(name string) string { <-mounted; return source(name) } // a part of each read of the file
+		began := time.Now()
+		for _, value := range []string{"7", "8", "9"} {
+			if err := errors.Join(n.step(t, "set", "maxmemory-samples "+value), n.step(t, "shows", "maxmemory-samples "+value)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if waited := time.Since(began); waited < rereadPatience || waited >= 2*rereadPatience {
+			t.Errorf("the commands waited %v, want one wait", waited)
+		}
+	})
 }
 
 func TestLaterOfConfigurationAndCommandWins(t *testing.T) {

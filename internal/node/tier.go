@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/internal/stdx/detach"
 	"github.com/rondokv/rondo/internal/tier"
 	"github.com/rondokv/rondo/internal/tier/eraser"
 	"github.com/rondokv/rondo/internal/tier/location"
@@ -71,9 +72,8 @@ func tierOptions(ctx context.Context, cfg conf.Config, sizes sizing.Tier, env []
 	if err != nil {
 		return nil, err
 	}
-	objects, err := location.Open(ctx, cfg.TierLocation, location.Options{
-		S3: objectstore.TierOptionsOf(cfg, env), OpenFiles: sizes.Files, Prepare: last != cfg.TierLocation || cfg.TierTakeOver,
-	})
+	o := location.Options{S3: objectstore.TierOptionsOf(cfg, env), OpenFiles: sizes.Files, Prepare: last != cfg.TierLocation || cfg.TierTakeOver}
+	objects, err := detach.Get(ctx, nil, func() (*location.Location, error) { return location.Open(ctx, cfg.TierLocation, o) })
 	if err != nil {
 		return nil, fmt.Errorf("tier.location %s: %w", cfg.TierLocation, err)
 	}

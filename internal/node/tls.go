@@ -19,6 +19,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/stdx/detach"
 	"github.com/rondokv/rondo/server/conn"
 )
 
@@ -37,6 +38,8 @@ type credentials struct {
 	current  atomic.Pointer[tls.Config]
 	expiries atomic.Pointer[[]expiring] // of current. The use is empty for the certificate, and "-ca" for the authorities
 
+	reads detach.Gate
+
 	mu      sync.Mutex // held while files are read
 	files   pemFiles
 	content [4][]byte // of the files that current was made of: certificate, key, ca, issuers
@@ -44,17 +47,36 @@ type credentials struct {
 	told    string // the last failure that was logged
 }
 
-// lookEvery is the least time between two checks of the files.
-const lookEvery = time.Second
+const (
+	// lookEvery is the least time between two checks of the files.
+	lookEvery = time.Second
+	// lookPatience is how long a handshake waits for that check. Slower files serve a later handshake.
+	lookPatience = 200 * time.Millisecond
+	// filePatience is how long a node waits for a certificate file, or for CONFIG REWRITE. Their mounts may hang.
+	filePatience = 10 * time.Second
+	// hangingReads is how many reads of certificates may hang before the node waits for one of them to return.
+	hangingReads = 16
+)
 
 // config returns the configuration for a handshake that begins now.
 func (c *credentials) config(now time.Time) *tls.Config {
-	if c.mu.TryLock() { // while another goroutine reads the files, use the present ones
+	if !c.mu.TryLock() { // while another goroutine reads the files, use the present ones
+		return c.current.Load()
+	}
+	if now.Sub(c.looked) < lookEvery {
+		c.mu.Unlock()
+		return c.current.Load()
+	}
+	c.looked = now
+	done := make(chan struct{})
+	go func() { // it ends within filePatience
+		defer close(done)
 		defer c.mu.Unlock()
-		if now.Sub(c.looked) >= lookEvery {
-			c.looked = now
-			c.renew()
-		}
+		c.renew()
+	}()
+	select {
+	case <-done:
+	case <-time.After(lookPatience):
 	}
 	return c.current.Load()
 }
@@ -87,7 +109,7 @@ func (c *credentials) useLocked(files pemFiles) error {
 			continue
 		}
 		var err error
-		if content[i], err = os.ReadFile(file.path); err != nil {
+		if content[i], err = detach.Within(filePatience, &c.reads, func() ([]byte, error) { return os.ReadFile(file.path) }); err != nil {
 			return fmt.Errorf("%s: %w", file.setting, err)
 		}
 	}
@@ -170,6 +192,7 @@ func clientTLS(cfg conf.Config, log *slog.Logger) (*conn.TLSOptions, *credential
 	}
 	pair := "settings tls.cert and tls.key"
 	c := &credentials{log: log, names: pemFiles{pair, pair, "setting tls.client-ca", "setting tls.intermediates"}, make: clientConfig}
+	c.reads.Spare = hangingReads
 	if err := c.use(clientFiles(cfg)); err != nil {
 		return nil, nil, err
 	}
@@ -199,6 +222,7 @@ func peerTLS(cfg conf.Config, self peer.Peer, log *slog.Logger) (*credentials, e
 	const name = "setting peer-tls"
 	files := peerFiles(cfg.PeerTLS)
 	c := &credentials{log: log, names: pemFiles{cert: name, key: name, ca: name}}
+	c.reads.Spare = hangingReads
 	now := func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.config(time.Now()), nil }
 	c.make = func(cert tls.Certificate, pool *x509.CertPool) (*tls.Config, error) {
 		chain, err := parseChain(cert.Certificate)

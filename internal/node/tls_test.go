@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -120,6 +121,38 @@ func holds(t *testing.T, c *tls.Config, file string) bool {
 	return bytes.Equal(block.Bytes, c.Certificates[0].Certificate[0])
 }
 
+// afterLook is config, but waits for the check of the files however long that takes.
+func (c *credentials) afterLook(now time.Time) *tls.Config {
+	c.config(now)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.current.Load()
+}
+
+// A pipe stands for a mount that hangs, and then answers.
+func TestHandshakesDoNotWaitForCertificateFiles(t *testing.T) {
+	cert, key, _ := testcert.SelfSigned(t)
+	newCert, newKey, _ := testcert.SelfSigned(t)
+	_, c, err := clientTLS(conf.Config{TLSCert: cert, TLSKey: key}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, now := c.current.Load(), time.Now()
+	testcert.Replace(t, newKey, key)
+	if err := errors.Join(os.Remove(cert), syscall.Mkfifo(cert, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		if now = now.Add(lookEvery); c.config(now) != before {
+			t.Fatal("the previous certificate is not in use")
+		}
+	}
+	testcert.Replace(t, newCert, cert)
+	if !holds(t, c.afterLook(now), newCert) {
+		t.Error("the certificate that came late is not in use")
+	}
+}
+
 func TestCertificatesAreRenewed(t *testing.T) {
 	cert, key, _ := testcert.SelfSigned(t)
 	newCert, newKey, _ := testcert.SelfSigned(t)
@@ -131,7 +164,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	now := time.Now()
 	next := func() *tls.Config {
 		now = now.Add(lookEvery)
-		return c.config(now)
+		return c.afterLook(now)
 	}
 	before := next()
 	// Only one of the two new files exists yet.
@@ -281,6 +314,7 @@ ln -s first ..data; for f in tls.crt tls.key ca.crt; do ln -s ..data/$f $f; done
 			t.Fatal(err)
 		}
 		now = now.Add(expiryEvery)
+		c.afterLook(now)
 		days := map[string]int{}
 		for _, e := range w.look(now) {
 			days[e.use] = int(e.until.Sub(e.from).Round(24*time.Hour).Hours() / 24)

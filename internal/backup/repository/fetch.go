@@ -104,7 +104,7 @@ func (r *Repository) save(ctx context.Context, f storedFile, path string, progre
 
 // download copies a file to w, and checks it. It does not retry.
 func (r *Repository) download(ctx context.Context, f storedFile, w io.Writer, progress *meter) error {
-	keys, err := r.keys.decrypter(*f.backup)
+	keys, err := r.keys.decrypter(ctx, *f.backup)
 	if err != nil {
 		return err
 	}

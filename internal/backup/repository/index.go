@@ -130,7 +130,7 @@ func (r *Repository) index(ctx context.Context, b Backup, node object.NodeID) (*
 
 // Manifest returns the manifest of a member of a finished backup. It fails with ErrKey if the backup cannot be decrypted.
 func (r *Repository) Manifest(ctx context.Context, b Backup, node object.NodeID) (*backup.Manifest, error) {
-	keys, err := r.keys.decrypter(b)
+	keys, err := r.keys.decrypter(ctx, b)
 	if err != nil {
 		return nil, err
 	}

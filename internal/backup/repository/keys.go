@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/encryption"
+	"github.com/rondokv/rondo/internal/stdx/detach"
 )
 
 // ErrKey is what errors.Is finds if no private key of an encrypted backup is at hand.
@@ -39,13 +41,19 @@ func (k *keyring) encrypter() (*encryption.PublicKeys, error) {
 }
 
 // decrypter returns the keys that read a backup; nil if the backup is not encrypted.
-func (k *keyring) decrypter(b Backup) (*encryption.PrivateKeys, error) {
+func (k *keyring) decrypter(ctx context.Context, b Backup) (*encryption.PrivateKeys, error) {
 	if !b.Encrypted() {
 		return nil, nil
 	}
 	problem := "backup.key-file is not set"
 	if k.file != "" {
-		k.once.Do(func() { k.private, k.err = encryption.ReadKeyFile(k.file) })
+		err := detach.Do(ctx, nil, func() error {
+			k.once.Do(func() { k.private, k.err = encryption.ReadKeyFile(k.file) })
+			return nil
+		})
+		if err != nil {
+			return nil, fmt.Errorf("read backup.key-file: %w", err)
+		}
 		switch {
 		case k.err != nil:
 			problem = k.err.Error()

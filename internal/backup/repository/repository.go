@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/backup/encryption"
 	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/internal/stdx/detach"
 )
 
 // The layout, which docs/design/backup.md explains.
@@ -86,9 +87,10 @@ func Open(ctx context.Context, location string, o Options) (*Repository, error) 
 
 // requireMount makes all later requests fail while a directory is not mounted. An empty mount point would list no backups.
 func (r *Repository) requireMount() {
-	if d, ok := r.store.(objectstore.Directory); ok {
+	if s, ok := r.store.(objectstore.Detached); ok {
+		d := directoryAt(r.location)
 		d.Marker = versionKey
-		r.store = d
+		r.store = objectstore.Detached{Store: d, Gate: s.Gate}
 	}
 }
 
@@ -99,9 +101,10 @@ func Create(ctx context.Context, location string, o Options) (*Repository, error
 	if err != nil {
 		return nil, err
 	}
-	if d, ok := r.store.(objectstore.Directory); ok {
+	if !IsS3(location) {
 		// Verify and prune write to these directories. If root ran those commands and made the directories, the nodes could not read them.
-		if err := d.Create(ctx, tmpDir, prunesDir, damagedDir); err != nil {
+		err := detach.Do(ctx, o.calls, func() error { return directoryAt(r.location).Create(ctx, tmpDir, prunesDir, damagedDir) })
+		if err != nil {
 			return nil, fmt.Errorf("make the repository %s: %w", r.location, advisePrune(err))
 		}
 	}
@@ -164,13 +167,14 @@ func locate(ctx context.Context, location string, o Options) (r *Repository, err
 			return nil, errors.New("the location of a repository is a directory, or s3://bucket/prefix: the URL of the server belongs in backup.endpoint")
 		}
 		location, err = filepath.Abs(location)
-		return &Repository{location: location, store: directoryAt(location), keys: keys}, err
+		return &Repository{location: location, store: objectstore.Detached{Store: directoryAt(location), Gate: o.calls}, keys: keys}, err
 	}
 	location, ok := conf.BackupLocation(location)
 	if !ok {
 		return nil, fmt.Errorf("the location of a repository is %s", conf.ExpectLocation)
 	}
-	b, err := objectstore.Connect(ctx, location, o.S3)
+	// Connect reads the files of the credentials and the authority.
+	b, err := detach.Get(ctx, o.calls, func() (*objectstore.Bucket, error) { return objectstore.Connect(ctx, location, o.S3) })
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
@@ -212,12 +216,17 @@ type Options struct {
 	S3         objectstore.Options
 	PublicKeys []string // encrypt new backups; empty: no encryption
 	KeyFile    string   // has the private keys; it is read only to decrypt a backup
+
+	calls *detach.Gate // shared by all attempts to open the repository; may be nil
 }
+
+// hangingCalls limits the threads that a hanging mount can block.
+const hangingCalls = 64
 
 // OptionsOf returns the options in a node's settings and in env, as os.Environ gives it.
 func OptionsOf(c conf.Config, env []string) Options {
 	keys := strings.FieldsFunc(c.BackupPublicKeys, func(r rune) bool { return r == ',' })
-	return Options{S3: objectstore.OptionsOf(c, env), PublicKeys: keys, KeyFile: c.BackupKeyFile}
+	return Options{S3: objectstore.OptionsOf(c, env), PublicKeys: keys, KeyFile: c.BackupKeyFile, calls: &detach.Gate{Spare: hangingCalls}}
 }
 
 // CheckKeys finds a mistyped public key before the first backup does.

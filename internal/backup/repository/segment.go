@@ -119,7 +119,7 @@ func (r *Repository) fetchSegment(ctx context.Context, b Backup, s archive.Segme
 	if err != nil || !b.Encrypted() {
 		return stored, err
 	}
-	keys, err := r.keys.decrypter(b)
+	keys, err := r.keys.decrypter(ctx, b)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,91 @@
+package objectstore
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/internal/stdx/detach"
+)
+
+// Detached is a Store whose calls end with their context, even if those of the inner Store hang in a mount.
+// As with S3, a change may still happen after its call has failed.
+type Detached struct {
+	Store Store
+	Gate  *detach.Gate
+}
+
+// Put implements Store.
+func (d Detached) Put(ctx context.Context, key string, size int64, r io.Reader) error {
+	lent := &lentReader{r: r}
+	defer lent.takeBack()
+	return detach.Do(ctx, d.Gate, func() error { return d.Store.Put(ctx, key, size, lent) })
+}
+
+// lentReader keeps an abandoned Put away from the caller's reader.
+type lentReader struct {
+	mu sync.Mutex
+	r  io.Reader // nil: taken back
+}
+
+func (l *lentReader) Read(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.r == nil {
+		return 0, io.ErrClosedPipe
+	}
+	return l.r.Read(p)
+}
+
+func (l *lentReader) takeBack() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.r = nil
+}
+
+// Get implements Store. The garbage collector closes a file that opens too late.
+func (d Detached) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	body, err := detach.Get(ctx, d.Gate, func() (io.ReadCloser, error) { return d.Store.Get(ctx, key) })
+	if err != nil {
+		return nil, err
+	}
+	return &detachedBody{ctx: ctx, gate: d.Gate, body: body}, nil
+}
+
+type detachedBody struct {
+	ctx    context.Context
+	gate   *detach.Gate
+	body   io.ReadCloser
+	buffer []byte
+	err    error // once set, an abandoned read may be using the buffer
+}
+
+func (b *detachedBody) Read(p []byte) (n int, _ error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	if len(b.buffer) < len(p) {
+		b.buffer = make([]byte, len(p))
+	}
+	buffer := b.buffer[:len(p)]
+	n, b.err = detach.Get(b.ctx, b.gate, func() (int, error) { return b.body.Read(buffer) })
+	return copy(p, buffer[:n]), b.err
+}
+
+func (b *detachedBody) Close() error { return detach.Do(b.ctx, b.gate, b.body.Close) }
+
+// List implements Store.
+func (d Detached) List(ctx context.Context, dir string) ([]Entry, error) {
+	return detach.Get(ctx, d.Gate, func() ([]Entry, error) { return d.Store.List(ctx, dir) })
+}
+
+// Remove implements Store.
+func (d Detached) Remove(ctx context.Context, key string) error {
+	return detach.Do(ctx, d.Gate, func() error { return d.Store.Remove(ctx, key) })
+}
+
+// Sweep implements Store.
+func (d Detached) Sweep(ctx context.Context, prefix string, before time.Time) error {
+	return detach.Do(ctx, d.Gate, func() error { return d.Store.Sweep(ctx, prefix, before) })
+}
