@@ -113,7 +113,8 @@ func New(o Options) *Clock {
 			last, present = min(last, reached), min(present, then)
 			if o.Steering != nil {
 				present = max(then, positionOf(last.Add(-Ahead.Milliseconds())))
-				first.confirmed = first.confirmed || o.Moving.Confirmed && c.Agree(timeAt(present), c.start.UnixMilli())
+				skew := timeAt(present) - c.start.UnixMilli()
+				first.confirmed = first.confirmed || o.Moving.Confirmed && c.Agree(present, then) && max(skew, -skew) <= c.MaxSkew()
 			}
 		}
 	}
@@ -160,7 +161,7 @@ func (c *Clock) Physical() object.HLC {
 	wall, steady := c.readTime()
 	k := s.course.Load()
 	if !c.Agree(wall, timeAt(steady+k.shift)) && s.Steering != nil && s.Alone() {
-		c.Steer(func(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: true}, true })
+		c.Steer(func(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: true, Lead: maxLead}, true })
 		k = s.course.Load()
 	}
 	present := c.physical(k, wall, steady)
@@ -199,9 +200,11 @@ func (c *Clock) Tick(present object.HLC, n int) (object.HLC, bool) {
 			if h+object.HLC(n-1) > h.EndOfMilli() { // the commands of a transaction should all see one time
 				h = (h - 1).Add(1)
 			}
-			if first = uint64(h); !c.fitsNarrow(present, h, n) {
+			fits := c.fitsNarrow(present, object.HLC(first), h+object.HLC(n))
+			if !fits {
 				return 0, false
 			}
+			first = uint64(h)
 		}
 		if first >= ceiling || ceiling-first <= uint64(n) {
 			return 0, false

@@ -10,11 +10,17 @@ import (
 const (
 	// maxTolerance is by how many ms two clocks may differ and still agree.
 	maxTolerance = 250
-	// maxLead is by how many ms the present may go back within an era. The readings then lose 1 ms of that lead in every slewRate ms.
-	maxLead  = 2 * maxTolerance
-	slewRate = 20
-	// narrowLead is by how many ms the counter of a narrow era may carry the readings ahead. By default no peer takes them further.
+	// leastSkew is the least result of MaxSkew.
+	leastSkew = 5000
+	// maxLead is by how many ms the present may go back within an era. The readings lose that lead within slewTime ms.
+	maxLead  = 5000
+	slewTime = 10_000
+	// MaxOwnLead is by how many ms a node's lead may exceed the lead of its peers, who would refuse readings that are much further ahead.
+	MaxOwnLead = 2 * maxTolerance
+	// narrowLead is by how many ms the readings of a narrow era may be ahead. By default no peer takes them further.
 	narrowLead = 1000
+	// maxCarry is by how many ms a node's own readings may carry the time of a narrow era ahead. Keys expire that much early.
+	maxCarry = 100
 )
 
 // Steering lets a clock's time be corrected. The functions must not block or use the clock. See docs/design/clock.md.
@@ -34,6 +40,7 @@ type steering struct {
 	tolerance int64 // ms
 	course    atomic.Pointer[course]
 	refusals  atomic.Uint64
+	taken     atomic.Int64 // see carry
 
 	mu sync.Mutex // held while course is replaced
 }
@@ -43,6 +50,7 @@ type course struct {
 	shift     int64 // of the present's position against Clock.steady
 	lead      int64 // of the readings against the present, in ms
 	since     int64 // Clock.steady when they had that lead
+	slew      int64 // how many ms of the lead they lose in slewTime
 	confirmed bool
 }
 
@@ -51,7 +59,7 @@ func (k *course) leadAt(steady int64) int64 {
 	if k.lead == 0 {
 		return 0
 	}
-	return max(k.lead-(steady-k.since)/slewRate, 0)
+	return max(k.lead-(steady-k.since)*k.slew/slewTime, 0)
 }
 
 // Times are a clock's times at one instant, in ms since the Unix epoch.
@@ -105,6 +113,9 @@ func (c *Clock) AgreeFirmly(a, b int64) bool {
 	return c.Agree(a, b) && max(a-b, b-a) <= max(c.steering.tolerance-1, 1)
 }
 
+// MaxSkew returns by how many ms two clocks may differ and still confirm each other's time. It is at least MaxDrift.
+func (c *Clock) MaxSkew() int64 { return max(c.maxDrift, leastSkew) }
+
 // Refusals returns how many readings the clock has refused.
 func (c *Clock) Refusals() uint64 { return c.steering.refusals.Load() }
 
@@ -113,6 +124,7 @@ type Target struct {
 	Time      int64        // in ms since the Unix epoch
 	Era       object.EraID // the least era
 	Confirmed bool         // a majority of the members has that time
+	Lead      int64        // by how many ms the readings of all members are ahead of Time
 }
 
 // Steer moves the present to the target that to returns. to must not block. Steer returns false if to does, or if no era can hold the
@@ -126,11 +138,12 @@ func (c *Clock) Steer(to func(Times) (Target, bool)) bool {
 	if !ok {
 		return false
 	}
+	lead := min(target.Lead+MaxOwnLead, maxLead)
 	if c.Agree(target.Time, t.Wall) {
 		target.Time = t.Wall
 	}
 	target.Era = max(target.Era, t.EraID)
-	if target.Era == t.EraID && t.Present+t.Lead-target.Time > maxLead {
+	if target.Era == t.EraID && t.Present+t.Lead-target.Time > lead {
 		if target.Era, ok = t.EraID.Next(s.MayNarrow != nil && s.MayNarrow()); !ok {
 			return false
 		}
@@ -144,28 +157,50 @@ func (c *Clock) Steer(to func(Times) (Target, bool)) bool {
 	return true
 }
 
-// fitsNarrow reports whether a narrow era has room for n readings from first on. If not, MakeRoom is needed.
-// A clock that needs more than narrowLead goes on in the wide era above.
-func (c *Clock) fitsNarrow(present, first object.HLC, n int) bool {
-	end := first + object.HLC(n)
-	if end.Sub(present) > narrowLead && end.Sub(c.Physical()) > narrowLead && positionOf(end) > c.least && c.steering.Steering != nil {
+// fitsNarrow reports whether a narrow era has room for the readings from first to before end. If not, MakeRoom is needed.
+// A clock that needs more than narrowLead or maxCarry goes on in the wide era above.
+func (c *Clock) fitsNarrow(present, first, end object.HLC) bool {
+	outgrown := end.Sub(present) > narrowLead && end.Sub(c.Physical()) > narrowLead && positionOf(end) > c.least
+	fits := uint64(end) < c.ceiling.Load()
+	if fits && !outgrown {
+		outgrown = c.carry(first, end) > maxCarry
+	}
+	if outgrown && c.steering.Steering != nil {
+		c.steering.taken.Store(0)
 		c.Steer(func(t Times) (Target, bool) {
 			return Target{Time: t.Present, Era: first.EraID().Wide(), Confirmed: t.Confirmed}, true
 		})
 		return false
 	}
-	if uint64(end) >= c.ceiling.Load() {
+	if !fits {
 		c.ceiling.Store(0) // so many readings may need more than Margin
-		return false
 	}
-	return true
+	return fits
+}
+
+// carry counts the readings from first to before end. It returns by how many ms the clock would be ahead if no peer had ever raised it.
+func (c *Clock) carry(first, end object.HLC) int64 {
+	perMilli := int64(first.PerMilli())
+	now, taken := c.elapsed().Milliseconds()*perMilli, &c.steering.taken
+	for {
+		before := taken.Load()
+		after := max(before, now) + int64(end-first)
+		swapped := taken.CompareAndSwap(before, after)
+		if swapped {
+			return (after - now) / perMilli
+		}
+	}
 }
 
 // moveLocked moves the present from the times t to a target.
 func (c *Clock) moveLocked(t Times, to Target) {
-	k := &course{shift: c.steering.course.Load().shift + position(to.Era, to.Time) - position(t.EraID, t.Present), confirmed: to.Confirmed}
+	old := c.steering.course.Load()
+	k := &course{shift: old.shift + position(to.Era, to.Time) - position(t.EraID, t.Present), confirmed: to.Confirmed}
 	if to.Era == t.EraID {
 		k.lead, k.since = max(t.Present+t.Lead-to.Time, 0), c.steady()
+		if k.slew = max(k.lead, MaxOwnLead); t.Lead > 0 {
+			k.slew = max(k.slew, old.slew) // the peers keep that pace too
+		}
 	}
 	c.raiseLatest(t.EraID.At(t.Read)) // Read must not go back
 	c.steering.course.Store(k)

@@ -74,19 +74,49 @@ func TestDailyCorrectionsForTenYears(t *testing.T) {
 }
 
 func TestTimeRunsAfterEveryStepBack(t *testing.T) {
-	for _, step := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond, 501 * time.Millisecond, 4 * time.Second, time.Hour} {
+	for _, step := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond, time.Second, 5 * time.Second, 5001 * time.Millisecond, time.Hour} {
 		m := newSteered(true)
 		c := m.boot(0)
 		nextReading(t, c)
 		m.wall -= step
 		before := nextReading(t, c)
 		m.pass(200 * time.Millisecond)
-		if passed := nextReading(t, c).Sub(before); passed < 190 || passed > 200 {
+		want := int64(200)
+		if step <= 5*time.Second {
+			want -= max(step.Milliseconds()/50, 10) // the lead is lost in 10 s
+		}
+		if passed := nextReading(t, c).Sub(before); passed != want {
 			t.Errorf("%v back: %d of 200 ms have passed", step, passed)
 		}
 		m.pass(10 * time.Second)
-		if now := c.Read(); now.UnixMilli() != m.at(0).Millis() || (now.Era() > 0) != (step > maxLead*time.Millisecond) {
+		if now := c.Read(); now.UnixMilli() != m.at(0).Millis() || (now.Era() > 0) != (step > 5*time.Second) {
 			t.Errorf("%v back: era %d, %d ms ahead", step, now.Era(), now.UnixMilli()-m.at(0).Millis())
+		}
+	}
+}
+
+func TestFrequentSmallStepsUseNoEra(t *testing.T) {
+	m := newSteered(true)
+	c := m.boot(0)
+	for range 5000 {
+		m.wall -= 3 * time.Second
+		nextReading(t, c)
+		m.pass(30 * time.Second)
+	}
+	if now := c.Read(); now != m.at(0) {
+		t.Errorf("era %d, %d ms ahead", now.Era(), now.UnixMilli()-m.at(0).Millis())
+	}
+}
+
+// Peers would refuse the readings of a member that kept a lead of seconds by itself.
+func TestMemberKeepsOnlyALeadThatItsPeersShare(t *testing.T) {
+	for shared, era := range map[int64]object.Era{0: 1, 2400: 1, 2500: 0, 3000: 0} {
+		m := newSteered(false)
+		c := m.bootConfirmed()
+		m.wall -= 3 * time.Second
+		c.Steer(func(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: true, Lead: shared}, true })
+		if got := c.Read().Era(); got != era {
+			t.Errorf("the peers lead by %d ms: era %d", shared, got)
 		}
 	}
 }
@@ -119,7 +149,10 @@ func TestHeavyLoadLeavesANarrowEra(t *testing.T) {
 		readings int
 		every    time.Duration
 		stays    bool
-	}{{500, time.Millisecond, true}, {400_000, 950 * time.Millisecond, true}, {5000, time.Millisecond, false}, {1 << 20, time.Minute, false}} {
+	}{
+		{500, time.Millisecond, true}, {50_000, 100 * time.Millisecond, true},
+		{600, time.Millisecond, false}, {1 << 18, time.Minute, false}, {1 << 20, time.Minute, false},
+	} {
 		m := newSteered(true)
 		narrow, _ := object.Era(20).ID().Next(true)
 		m.ceiling = narrow.At(m.at(0).Millis())
@@ -127,7 +160,7 @@ func TestHeavyLoadLeavesANarrowEra(t *testing.T) {
 		for range 3000 {
 			m.pass(tc.every)
 			last := issue(t, c, tc.readings) + object.HLC(tc.readings-1)
-			if ahead := last.UnixMilli() - m.at(0).Millis(); ahead > narrowLead || m.boot(0).Latest() < last {
+			if ahead := last.UnixMilli() - m.at(0).Millis(); ahead > maxCarry+1 || m.boot(0).Latest() < last {
 				t.Fatalf("%+v: %d ms ahead, or above the ceiling", tc, ahead)
 			}
 		}
@@ -174,7 +207,9 @@ func TestConfirmationOutlivesTheProcessButNotTheMachine(t *testing.T) {
 		c.Steer(func(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: confirmed}, true })
 		nextReading(t, c)
 		restarted := m.boot(0).Confirmed()
-		m.wall += time.Hour // as when a virtual machine has stood still
+		m.wall -= 4 * time.Second
+		restarted = restarted && m.boot(0).Confirmed()
+		m.wall += 4*time.Second + time.Hour // as when a virtual machine has stood still
 		stepped := m.boot(0).Confirmed()
 		m.wall -= time.Hour
 		m.boots++

@@ -19,6 +19,9 @@ type clockPromises struct {
 
 	outvoted bool // the victims were at least half of some ring
 	misled   bool // a node has had to use a wrong clock, because too few peers told it the time
+
+	broken   *node // its clock source has jumped or stood still, which it cannot know by itself
+	followed bool  // a node without a confirmed time has taken the time of that source
 }
 
 const (
@@ -27,7 +30,15 @@ const (
 	agreement = 500*millisecond + Time(timekeeper.AnswerWithin)
 	// maxCorrection is how long the nodes may take to find the right time, and to lose the lead of a small step.
 	maxCorrection = 12 * second
+	// leastSkew is by how much clocks may differ and still confirm each other, whatever drift they accept.
+	leastSkew = 5 * second
+	// smallStep is a step back that must use no era.
+	smallStep = 4500 * millisecond
+	// maxCarry is how far one operation may move the time, with a margin for rounding.
+	maxCarry = 102 * millisecond
 )
+
+func maxSkew(w *world) Time { return max(w.plan.maxDrift, leastSkew) }
 
 // noteError records that a node's wall clock has changed.
 func (p *clockPromises) noteError(n *node) {
@@ -61,7 +72,60 @@ func (p *clockPromises) errorOf(ms int64) Time {
 func (p *clockPromises) notePoll(n *node) {
 	t := n.clock.Times()
 	wrong := p.errorOf(t.Present)
-	p.misled = p.misled || n.poller.agreement.Ready() && wrong != 0 && (!t.Confirmed || wrong < 0 && -wrong <= p.w.plan.maxDrift+agreement)
+	p.misled = p.misled || n.poller.agreement.Ready() && wrong != 0 && (!t.Confirmed || wrong < 0 && -wrong <= maxSkew(p.w)+agreement)
+	p.followed = p.followed || p.broken != nil && p.broken != n && t.Confirmed && wrong != 0
+}
+
+// pollResult is a poll that a node has just decided.
+type pollResult struct {
+	n       *node
+	members int
+	answers []timekeeper.Answer
+	before  hlc.Times
+}
+
+// fresh returns the answers that took little time, advanced to now.
+func (r *pollResult) fresh() (votes []timekeeper.Vote) {
+	for _, a := range r.answers {
+		if age := r.n.source() - a.Asked; Time(age) <= 200*millisecond {
+			a.Wall, a.Present = a.Wall+age.Milliseconds(), a.Present+age.Milliseconds()
+			votes = append(votes, a.Vote)
+		}
+	}
+	return votes
+}
+
+// checkPoll checks what a node has made of its answers.
+func (p *clockPromises) checkPoll(r pollResult) {
+	w, n, before, t, votes := p.w, r.n, r.before, r.n.clock.Times(), r.fresh()
+	if !before.Confirmed {
+		p.notePoll(n)
+	}
+	if len(votes) < len(r.answers) {
+		return
+	}
+	earliest, latest, together := t.Wall, t.Wall, before.Confirmed
+	for _, v := range votes {
+		earliest, latest = min(earliest, v.Wall), max(latest, v.Wall)
+		together = together && v.Confirmed && v.Era == before.EraID && n.clock.Agree(v.Present+v.Lead, before.Present+before.Lead)
+		if v.Confirmed && p.errorOf(max(v.Wall, v.Present)) <= 0 && t.Confirmed && p.errorOf(t.Present) > p.reached+2*maxSkew(w) && !p.followed {
+			w.fail("I72 confirmed", -1, "node %d may delete by %+v, though a member has answered %+v", n.index, t, v)
+		}
+	}
+	if together && t.EraID != before.EraID && Time(before.Present+before.Lead-t.Present)*millisecond <= smallStep {
+		w.fail("I74 small step", -1, "node %d has used an era to go from %+v to %+v", n.index, before, t)
+	}
+	agree := earliest >= object.FirstEraTime && Time(latest-earliest)*millisecond <= leastSkew-second
+	if agree && 2*(len(votes)+1) > r.members && !t.Confirmed {
+		w.fail("I75 skew", -1, "node %d has %+v, though the clocks of a majority are only %d ms apart", n.index, t, latest-earliest)
+	}
+}
+
+// checkCarry is I76: the readings that an operation has just reserved do not shorten the TTLs of other keys.
+func (w *world) checkCarry(n *node, before object.HLC, count int) {
+	if by := Time(n.clock.Read().UnixMilli()-before.UnixMilli()) * millisecond; by > maxCarry {
+		w.fail("I76 carry", -1, "%d readings have moved the time of node %d by %d ms", count, n.index, by/millisecond)
+	}
 }
 
 // check checks the first two promises at a running node.
@@ -77,14 +141,14 @@ func (p *clockPromises) check(n *node) {
 		pulled += w.plan.maxDrift
 	}
 	switch {
-	case !t.Confirmed:
+	case !t.Confirmed, n == p.broken, p.followed:
 	case present > p.reached+agreement:
 		w.fail("I72 confirmed", -1, "node %d may delete by a time that is %d ms ahead, which most clocks have not shown", n.index, present/millisecond)
 	case p.outvoted:
-	case present < -agreement-w.plan.maxDrift, read > agreement+pulled && !n.poller.beganAhead:
+	case present < -agreement-maxSkew(w), read > agreement+pulled && !n.poller.beganAhead:
 		w.fail("I71 minority", -1, "node %d has %+v at %d, though most clocks are right", n.index, t, w.trueMillis())
 	}
-	if still := n.poller.speed.note(n.time(), t); still > agreement+pulled && t.Confirmed {
+	if still := n.poller.speed.note(Time(n.source()), t); still > agreement+pulled && t.Confirmed {
 		w.fail("I73 speed", -1, "the time of node %d has stood still for %d ms: %+v", n.index, still/millisecond, t)
 	}
 }
@@ -96,9 +160,14 @@ type timeSpeed struct {
 	still Time
 }
 
-// note takes a reading. It allows the time to run a tenth slower than real time, and to go back with a new era.
+// note takes a reading. It allows the time to run a tenth slower than real time, at half speed while it loses a lead, and to go back
+// with a new era.
 func (s *timeSpeed) note(now Time, t hlc.Times) Time {
-	s.still = max(s.still+(now-s.at)*9/10-Time(t.Read-s.last.Read)*millisecond, 0)
+	due := (now - s.at) * 9 / 10
+	if max(s.last.Lead, t.Lead) > 0 {
+		due = (now - s.at) / 2
+	}
+	s.still = max(s.still+due-Time(t.Read-s.last.Read)*millisecond, 0)
 	if t.EraID != s.last.EraID || !s.last.Confirmed {
 		s.still = 0
 	}

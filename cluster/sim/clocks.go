@@ -24,6 +24,8 @@ const (
 	maxClockError = 2 * 24 * 3600 * second
 	// unsetClock is the error of a clock that has lost its battery.
 	unsetClock = -20 * 365 * 24 * 3600 * second
+	// longScriptTicks is how many readings a script with 9,000 arguments reserves.
+	longScriptTicks = 1 << 18
 )
 
 // newClockFaults prepares nodes that have not started yet.
@@ -93,6 +95,60 @@ func (c *clockFaults) start() {
 	if c.r.chance(0.3) {
 		c.w.after(c.r.around(2*every), nil, c.blackout)
 	}
+	if c.r.chance(0.4) {
+		c.w.after(c.r.around(every), nil, c.breakSource)
+	}
+	if len(c.victims) == len(c.w.nodes) && c.r.chance(0.5) {
+		c.w.after(c.r.around(every), nil, c.restartSkewed)
+	}
+}
+
+// stopOne keeps one node down for some seconds, unless it is the given one.
+func (c *clockFaults) stopOne(spared *node) {
+	if n := oneOf(c.r, c.w.nodes[:len(c.w.plan.members)]...); n != spared {
+		n.crash(c.r, c.r.log(3*second, 15*second))
+	}
+}
+
+// breakSource lets both clocks of a victim jump ahead or stand still, as in a virtual machine that is moved. Often a member is down.
+func (c *clockFaults) breakSource() {
+	w, r, n := c.w, c.r, oneOf(c.r, c.victims...)
+	if w.phase != chaos || !n.up {
+		return
+	}
+	c.stopOne(n)
+	c.promises.broken, c.promises.misled = n, true
+	by := 2*maxSkew(w) + r.log(second, maxClockError)
+	if r.chance(0.3) && n.pausedUntil <= w.now {
+		lasts := leastSkew + r.log(3*second, 6*second)
+		n.stoodSince, n.stoodUntil, by = n.time(), n.time()+lasts, -lasts
+		n.pause(lasts)
+	} else {
+		n.jumped += by
+		c.setWrong(n, n.wrongBy+by)
+	}
+	w.trace.line(w.now, n.index, onFault, [3]uint64{uint64(faultClockStep), uint64(by), 1}, func() string {
+		return fmt.Sprintf("both clocks move by %d ms", by/millisecond)
+	})
+}
+
+// restartSkewed sets the wall clocks up to three seconds apart and stops a member. Then it restarts all other nodes together.
+func (c *clockFaults) restartSkewed() {
+	w, r := c.w, c.r
+	if w.phase != chaos {
+		return
+	}
+	for _, n := range w.nodes {
+		c.setWrong(n, Time(r.between(-1500, 1500))*millisecond)
+	}
+	c.stopOne(nil)
+	w.after(r.around(300*millisecond), nil, func() {
+		for _, n := range w.nodes {
+			if w.phase == chaos {
+				n.crash(r, r.log(20*millisecond, 200*millisecond))
+			}
+		}
+	})
 }
 
 // blackout reboots all machines. They return in any order, and often the wrong clocks come first.
@@ -136,6 +192,9 @@ func (c *clockFaults) step() {
 	if nodes[0].wrongBy != 0 && r.chance(0.6) {
 		by = 0
 	}
+	if len(nodes) == len(w.nodes) && r.chance(0.3) { // as a host steps back the fast clock of its virtual machines
+		by = nodes[0].wrongBy - r.log(600*millisecond, 4*second)
+	}
 	spread, dying := oneOf(r, 0, 20*millisecond, 500*millisecond), oneOf(r, 0, 0, 0, 0.3, 1)
 	for _, n := range nodes {
 		w.after(r.around(spread), nil, func() {
@@ -158,7 +217,7 @@ func (c *clockFaults) end() {
 	c.healed = c.w.now
 	for _, n := range c.w.nodes {
 		n.steady()
-		n.wrongBy = 0
+		n.wrongBy, n.jumped, n.stoodUntil = 0, n.jumped-n.stood(), 0
 	}
 }
 

@@ -178,6 +178,9 @@
 // all nodes step by a fraction of a second to days, in both directions, also during a crash. A minority may lose its clocks. Nodes found, join and
 // reboot with wrong clocks, in any order. Some runs begin in a high era, or with a store that is ahead. Healing only makes the wall clocks right.
 //
+// While a member is down, the wall clock and the monotonic clock of another node may jump ahead or stand still together, or the other nodes
+// restart with skewed clocks. All clocks may step back by a few seconds. Some scripts reserve more readings than a narrow era has in 500 ms.
+//
 // Without the feature no clock is ever corrected, so skew lasts, and healing moves all wall clocks on to the fastest node.
 //
 // # Rings that change
@@ -297,6 +300,9 @@
 //	I71 minority    a minority's wrong clocks do not move the time of a confirmed node, and its guesses move it by the accepted drift at most
 //	I72 confirmed   a node's time counts as confirmed, and so may delete data, only after half of the clocks have reached it
 //	I73 speed       a confirmed time does not stand still
+//	I74 small step  members whose times agree use no era for a step back of a few seconds
+//	I75 skew        a majority whose wall clocks are a few seconds apart confirms a time
+//	I76 carry       the readings that an operation reserves move the time by 100 ms at most
 //	I80 fed         each acknowledged write of a covered key is in the feed, unless as many outboxes were lost as its level has copies
 //	I81 phantom     the feed has no event of a refused write, of a discarded evaluation, or of a key that it does not cover
 //	I82 sequence    without faults, each event appears once, and the events of a key have the order of their writes

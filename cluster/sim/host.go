@@ -60,7 +60,12 @@ func (n *node) Tick(above object.HLC, count int) (object.HLC, bool) {
 	if n.clock.Observe(above) != nil || n.meetsCeiling() {
 		return 0, false
 	}
-	return n.clock.Tick(n.clock.Physical(), count)
+	before := n.clock.Read()
+	first, ok := n.clock.Tick(n.clock.Physical(), count)
+	if ok {
+		n.w.checkCarry(n, before, count)
+	}
+	return first, ok
 }
 
 // Observe takes in a peer's reading, and puts a durable ceiling above it before anything that it came with is stored or answered.

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"slices"
-	"time"
 
 	"github.com/rondokv/rondo/cluster/hlc"
 )
@@ -16,7 +15,7 @@ type hardware struct {
 
 // uptime goes by the quartz of the monotonic clock.
 func (n *node) uptime() hlc.Uptime {
-	return hlc.Uptime{Boot: n.outages + 1, Since: time.Duration(n.time())}
+	return hlc.Uptime{Boot: n.outages + 1, Since: n.source()}
 }
 
 func (n *node) keepMoving(m hlc.MovingCeiling) error {

@@ -88,6 +88,21 @@ type wallClock struct {
 	since  Time // when it read origin
 
 	wrongBy Time // the error that clockFaults adds to offset
+
+	// Faults of the clock source. They spare the node's timers.
+	jumped                 Time // what source adds to the monotonic clock
+	stoodSince, stoodUntil Time // by the monotonic clock: the source and the wall clock stand still
+}
+
+// source is the monotonic clock as the node's hlc.Clock sees it.
+func (n *node) source() time.Duration { return time.Duration(n.time() + n.jumped - n.stood()) }
+
+// stood returns for how long the clock source has been standing still.
+func (n *node) stood() Time {
+	if n.stoodUntil == 0 {
+		return 0
+	}
+	return min(n.time(), n.stoodUntil) - n.stoodSince
 }
 
 // steady makes the clocks right from now on; the monotonic one goes on from where it is.
@@ -122,7 +137,7 @@ func (n *node) time() Time {
 func (n *node) virtual(t Time) Time { return n.since + (t-n.origin)*1e6/(1e6+n.rate) + 1 }
 
 func (n *node) wall() time.Time {
-	t := n.w.now + n.w.notes(n.w.now*n.rate/1e6+n.offset) + n.wrongBy + n.w.ahead
+	t := n.w.now + n.w.notes(n.w.now*n.rate/1e6+n.offset) + n.wrongBy - n.stood() + n.w.ahead
 	return time.UnixMilli(wallStart + int64(t/millisecond)).Add(time.Duration(t % millisecond))
 }
 
@@ -134,7 +149,7 @@ func (n *node) start() {
 	start := n.wall().UnixMilli()
 	n.inc = max(n.inc+1, object.Incarnation(start)<<16|object.Incarnation(n.random.IntN(1<<16)))
 	n.clock = hlc.New(hlc.Options{
-		Now: n.wall, Monotonic: func() time.Duration { return time.Duration(n.time()) },
+		Now: n.wall, Monotonic: n.source,
 		Ceiling: n.ceiling, Raise: n.raise, MaxDrift: time.Duration(w.plan.maxDrift),
 		Uptime: n.uptime, Moving: n.kept, KeepMoving: n.keepMoving, Steering: w.clocks.steering(n),
 	})

@@ -101,6 +101,8 @@ func (o *op) Reads() object.ReadSet {
 	rs := o.real.Reads()
 	if o.lacksStamps {
 		rs.Ticks = 1
+	} else if o.w.clocks != nil && o.rec.script && o.rec.id%5 == 0 {
+		rs.Ticks = max(rs.Ticks, longScriptTicks)
 	}
 	return rs
 }

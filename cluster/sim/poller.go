@@ -56,7 +56,7 @@ func (c *clockFaults) startPoller(n *node) *poller {
 	return p
 }
 
-func (p *poller) now() time.Duration { return time.Duration(p.n.time()) }
+func (p *poller) now() time.Duration { return p.n.source() }
 
 // takesClients reports whether the node runs operations. In some runs it does so by a guessed time, as a real node does below QUORUM.
 func (p *poller) takesClients() bool {
@@ -105,11 +105,9 @@ func (p *poller) poll(peers []*node) {
 
 func (p *poller) decide(members int, answers []timekeeper.Answer) {
 	n, w := p.n, p.n.w
-	confirmed := n.clock.Confirmed()
+	poll := pollResult{n: n, members: members, answers: answers, before: n.clock.Times()}
 	p.agreement.Decide(members, answers)
-	if !confirmed {
-		w.clocks.promises.notePoll(n)
-	}
+	w.clocks.promises.checkPoll(poll)
 	t := n.clock.Times()
 	w.trace.line(w.now, n.index, onTick, [3]uint64{uint64(t.EraID), uint64(t.Present), uint64(len(answers))}, func() string {
 		return fmt.Sprintf("poll: %+v after %+v", t, answers)

@@ -29,6 +29,8 @@ type Agreement struct {
 	needed, ready bool
 	// heard is how many answers the guess rests on. A guess by fewer answers would step forth and back with each lost message.
 	heard int
+	// disputed says that the present was confirmed until a member showed a much earlier one. The node keeps it, and waits for a majority.
+	disputed bool
 
 	open     bool // a poll is needed, even if this node's own times agree
 	next     time.Duration
@@ -54,7 +56,7 @@ func (a *Agreement) Vote() Vote { return voteAt(a.clock.Times()) }
 // Hear takes the vote of a member that polls. If that member has another time, this node's time may be the wrong one.
 func (a *Agreement) Hear(v Vote) {
 	t := a.clock.Times()
-	if v.Era > t.EraID || v.Confirmed && !a.clock.Agree(v.Present, t.Present) {
+	if v.Era > t.EraID || v.Confirmed && (!a.clock.Agree(v.Present, t.Present) || t.Lead-v.Lead > hlc.MaxOwnLead) {
 		a.open = true
 	}
 }
@@ -84,9 +86,10 @@ func (a *Agreement) Decide(members int, answers []Answer) (moved bool) {
 		a.heard = len(answers)
 	}
 	steered := a.clock.Steer(func(t hlc.Times) (hlc.Target, bool) {
-		target := verdict(a.votes(t, answers), members, a.clock.MaxDrift())
+		target := verdict(a.votes(t, answers), members, a.clock.MaxSkew())
+		a.disputed = (t.Confirmed || a.disputed) && !target.Confirmed
 		moved = !a.clock.Agree(target.Time, t.Present) || target.Era > t.EraID
-		return target, target.Confirmed || guesses
+		return target, target.Confirmed || a.disputed || guesses
 	})
 	moved = moved && steered
 	a.ready = a.ready || steered || guesses
@@ -97,6 +100,7 @@ func (a *Agreement) Decide(members int, answers []Answer) (moved bool) {
 // votes returns the own vote and the timely answers, as of the times t.
 func (a *Agreement) votes(t hlc.Times, answers []Answer) []Vote {
 	now, votes := a.now(), []Vote{voteAt(t)}
+	votes[0].Confirmed, votes[0].disputed = t.Confirmed || a.disputed, a.disputed
 	for _, answer := range answers {
 		if answer.Received-answer.Asked <= AnswerWithin && now-answer.Asked <= 2*AnswerWithin {
 			votes = append(votes, answer.at(now, votes[0]))

@@ -84,3 +84,30 @@ func TestLostAnswerChangesNoGuess(t *testing.T) {
 		t.Errorf("after a step of its own clock, the node is %v ahead", lead)
 	}
 }
+
+// A peer's machine has stood still for an hour, and the third member is down. The node cannot tell that from a jump of its own clocks.
+func TestTieWaitsForAThirdMember(t *testing.T) {
+	const right, hour = 1_700_000_000_000, 3_600_000
+	var elapsed time.Duration
+	monotonic := func() time.Duration { return elapsed }
+	clock := hlc.New(hlc.Options{
+		Now:       func() time.Time { return time.UnixMilli(right).Add(elapsed) },
+		Monotonic: monotonic, Steering: &hlc.Steering{Alone: func() bool { return false }},
+	})
+	a := NewAgreement(clock, monotonic)
+	for i, poll := range []struct {
+		behind    []int64 // of each peer that answers
+		confirmed bool
+	}{{[]int64{0}, true}, {[]int64{hour}, false}, {[]int64{hour}, false}, {nil, false}, {[]int64{hour, 0}, true}, {nil, true}} {
+		elapsed += pause
+		now := right + elapsed.Milliseconds()
+		var answers []Answer
+		for _, by := range poll.behind {
+			answers = append(answers, Answer{Vote: Vote{Wall: now - by, Present: now - by, Confirmed: true}, Asked: elapsed, Received: elapsed})
+		}
+		a.Decide(3, answers)
+		if got := clock.Times(); got.Read != now || got.EraID != 0 || got.Confirmed != poll.confirmed {
+			t.Fatalf("after poll %d, the node has %+v at %d", i, got, now)
+		}
+	}
+}

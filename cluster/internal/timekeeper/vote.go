@@ -3,6 +3,7 @@ package timekeeper
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 	"time"
 
@@ -15,33 +16,41 @@ import (
 type Vote struct {
 	Wall, Present int64
 	Era           object.EraID
-	Confirmed     bool // a majority has confirmed Present
+	Confirmed     bool  // a majority has confirmed Present
+	Lead          int64 // see hlc.Times
+
+	disputed bool // only in the own vote: see Agreement.disputed
 }
 
 func voteAt(t hlc.Times) Vote {
-	return Vote{Wall: t.Wall, Present: t.Present, Era: t.EraID, Confirmed: t.Confirmed}
+	return Vote{Wall: t.Wall, Present: t.Present, Era: t.EraID, Confirmed: t.Confirmed, Lead: t.Lead}
 }
 
-// A vote is Wall, Present, the object.Era, Confirmed and the EraID. The object.Era is no longer read.
+// A vote is Wall, Present, the object.Era, Confirmed, the EraID and Lead. The object.Era is not read, and release 0.7 has no Lead.
 const voteLen = 8 + 8 + 1 + 1 + 2
 
 func (v Vote) encode() []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteLen), uint64(v.Wall))
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteLen+2), uint64(v.Wall))
 	b = append(binary.BigEndian.AppendUint64(b, uint64(v.Present)), byte(v.Era.At(0).Era()), 0)
 	if v.Confirmed {
 		b[17] = 1
 	}
-	return binary.BigEndian.AppendUint16(b, uint16(v.Era))
+	b = binary.BigEndian.AppendUint16(b, uint16(v.Era))
+	return binary.BigEndian.AppendUint16(b, uint16(v.Lead))
 }
 
 func decodeVote(body []byte) (v Vote, ok bool) {
 	if len(body) < voteLen {
 		return v, false
 	}
-	return Vote{
+	v = Vote{
 		Wall: int64(binary.BigEndian.Uint64(body)), Present: int64(binary.BigEndian.Uint64(body[8:])),
 		Confirmed: body[17] != 0, Era: object.EraID(binary.BigEndian.Uint16(body[18:])).At(0).EraID(),
-	}, true
+	}
+	if len(body) >= voteLen+2 {
+		v.Lead = int64(binary.BigEndian.Uint16(body[voteLen:]))
+	}
+	return v, true
 }
 
 // Answer is a vote that was cast between two readings of the asking node's monotonic clock.
@@ -64,13 +73,13 @@ func (a Answer) at(now time.Duration, own Vote) Vote {
 }
 
 // verdict returns the time that the votes show in a cluster of so many members. Unless it is Confirmed, it is a guess.
-// Wall clocks that differ by at most near ms confirm each other.
+// The first vote is the own vote. Clocks that differ by at most near ms confirm each other.
 func verdict(votes []Vote, members int, near int64) (t hlc.Target) {
 	earliest, latest := slices.MinFunc(votes, byPresent).Present, slices.MaxFunc(votes, byPresent).Present
 	for _, v := range votes {
 		t.Era = max(t.Era, v.Era)
 	}
-	if t.Time, t.Confirmed = confirmedPresent(votes, near); t.Confirmed {
+	if t.Time, t.Confirmed = confirmedPresent(votes); t.Confirmed {
 		latest = t.Time
 	}
 	walls := wallsOf(votes, t.Era, latest)
@@ -84,9 +93,14 @@ func verdict(votes []Vote, members int, near int64) (t hlc.Target) {
 	first, last := middle[0], middle[len(middle)-1]
 
 	if t.Confirmed {
+		// One clock may have jumped, or the other may have stood still. Only the wall clocks of a majority can tell.
+		if own := votes[0]; own.Confirmed && min(distance(t.Time, own.Present), distance(t.Time, own.Wall)) > near {
+			t.Time = own.Present
+		}
 		if hasMajority {
 			t.Time = clamp(t.Time, first, last)
 		}
+		t.Confirmed, t.Lead = !isDisputed(votes, t.Time-near, quorum.Majority(voters)), sharedLead(votes, t.Time)
 		return t
 	}
 	i, _ := slices.BinarySearch(middle, earliest-near) // a clock that is behind the time at which the nodes stopped is probably wrong
@@ -96,7 +110,7 @@ func verdict(votes []Vote, members int, near int64) (t hlc.Target) {
 }
 
 // confirmedPresent returns the median of the confirmed presents that have seen the latest correction; false if there is none.
-func confirmedPresent(votes []Vote, near int64) (int64, bool) {
+func confirmedPresent(votes []Vote) (int64, bool) {
 	var confirmed []Vote
 	var era object.EraID
 	for _, v := range votes {
@@ -111,12 +125,37 @@ func confirmedPresent(votes []Vote, near int64) (int64, bool) {
 		return 0, false
 	}
 	slices.SortFunc(confirmed, byPresent)
-	earlier, later := confirmed[(len(confirmed)-1)/2].Present, confirmed[len(confirmed)/2].Present
-	if later-earlier > near { // a present stands still while its machine sleeps
-		return later, true
-	}
-	return earlier, true // so no node follows a clock that runs fast
+	earlier, later := confirmed[(len(confirmed)-1)/2], confirmed[len(confirmed)/2]
+	// The earlier of two times expires no key early. But a present stands still while its machine sleeps, which its wall clock shows.
+	return clamp(earlier.Wall, earlier.Present, later.Present), true
 }
+
+// isDisputed reports whether a confirmed member has not reached a time, now or at an earlier poll, and no majority has reached it either.
+func isDisputed(votes []Vote, ms int64, majority int) bool {
+	reached, disputed := 0, votes[0].disputed
+	for _, v := range votes {
+		switch {
+		case v.isSet() && v.Wall >= ms, v.Confirmed && v.Present >= ms:
+			reached++
+		case v.Confirmed:
+			disputed = true
+		}
+	}
+	return disputed && reached < majority
+}
+
+// sharedLead returns by how many ms the readings of all confirmed members are ahead of a time. REQUIRES: a vote is confirmed.
+func sharedLead(votes []Vote, ms int64) int64 {
+	least := int64(math.MaxInt64)
+	for _, v := range votes {
+		if v.Confirmed {
+			least = min(least, v.Present+v.Lead)
+		}
+	}
+	return max(least-ms, 0)
+}
+
+func distance(a, b int64) int64 { return max(a-b, b-a) }
 
 func byPresent(a, b Vote) int { return cmp.Compare(a.Present, b.Present) }
 

@@ -29,7 +29,14 @@ func TestVerdict(t *testing.T) {
 		"a majority is corrected":              {3, []Vote{running(ahead, ahead), running(right, ahead), running(right, ahead)}, right, confirmed},
 		"a machine of a minority has slept":    {5, []Vote{running(right, behind), healthy}, right, confirmed},
 		"one of two clocks runs fast":          {2, []Vote{running(right+near, right+near), healthy}, right, confirmed},
-		"one of two machines has stood still":  {3, []Vote{healthy, running(behind, behind)}, right, confirmed},
+		"one of two machines has stood still":  {3, []Vote{healthy, running(behind, behind)}, right, guessed},
+		"the own machine has stood still":      {3, []Vote{running(behind, behind), healthy}, behind, confirmed},
+		"the clocks of a peer have jumped":     {3, []Vote{healthy, running(ahead, ahead)}, right, confirmed},
+		"the own clocks have jumped":           {3, []Vote{running(ahead, ahead), healthy}, ahead, guessed},
+		"a third member decides a tie":         {3, []Vote{running(ahead, ahead), healthy, healthy}, right, confirmed},
+		"two of five have jumped":              {5, []Vote{healthy, running(ahead, ahead), running(ahead, ahead)}, right, confirmed},
+		"one of the two that have jumped":      {5, []Vote{running(ahead, ahead), running(ahead, ahead), healthy}, ahead, guessed},
+		"a jumped peer has begun an era":       {3, []Vote{healthy, in(1, running(ahead, ahead))}, right, confirmed},
 		"a minority has missed a correction":   {5, []Vote{running(right, ahead), in(1, healthy)}, right, confirmed},
 
 		"a store is ahead":          {3, []Vote{starting(right, ahead), healthy}, right, confirmed},
@@ -65,6 +72,15 @@ func TestVoteHasItsEra(t *testing.T) {
 	narrow, _ := wide.Next(true)
 	if got, _ := decodeVote(Vote{Era: narrow}.encode()); got.Era != narrow {
 		t.Errorf("a narrow era arrives as %#x", got.Era)
+	}
+}
+
+func TestVoteCarriesItsLead(t *testing.T) {
+	body := Vote{Lead: 5000}.encode()
+	for length, want := range map[int]int64{len(body): 5000, len(body) - 2: 0} { // release 0.7 sends none
+		if got, ok := decodeVote(body[:length]); !ok || got.Lead != want {
+			t.Errorf("%d bytes give %+v", length, got)
+		}
 	}
 }
 

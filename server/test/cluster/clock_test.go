@@ -21,6 +21,7 @@ type machine struct {
 	store   *memstore.Locked
 	ceiling atomic.Uint64
 	offset  atomic.Int64 // of its wall clock
+	jumped  atomic.Int64 // what both of its clocks have gained
 	late    bool         // its node is cut off at the start
 }
 
@@ -69,8 +70,8 @@ func (c *clockCluster) run(t *testing.T, steps ...func()) {
 func (c *clockCluster) configure(o *cluster.Options) {
 	m, booted := &c.machines[o.ID-1], time.Now()
 	o.Inc += object.Incarnation(c.starts << 16)
-	o.Now = func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
-	o.Monotonic = func() time.Duration { return time.Since(booted) }
+	o.Now = func() time.Time { return time.Now().Add(time.Duration(m.offset.Load() + m.jumped.Load())) }
+	o.Monotonic = func() time.Duration { return time.Since(booted) + time.Duration(m.jumped.Load()) }
 	o.Ceiling = object.HLC(m.ceiling.Load())
 	o.RaiseCeiling = func(h object.HLC) error { m.ceiling.Store(uint64(h)); return nil }
 	w := servertest.ClusterOf(o)
@@ -243,6 +244,46 @@ func TestSmallStepBackStopsNoTTL(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSmallStepsBackUseNoEra(t *testing.T) {
+	c := newClockCluster(3)
+	c.run(t, c.addSessions, func() {
+		for step := range time.Duration(5) {
+			c.step(3, -3*time.Second*(step+1))
+			c.wantService()
+			time.Sleep(10 * time.Second)
+		}
+		if era := c.Nodes[0].Times().EraID; era != 0 {
+			c.T.Errorf("the cluster is in era %#x", era)
+		}
+	})
+}
+
+// The node that was down has not followed the step, and would refuse the readings of peers that keep their lead.
+func TestNodeReturnsDuringASmallStepBack(t *testing.T) {
+	c := newClockCluster(3)
+	c.run(t, c.addSessions)
+	c.machines[2].late = true
+	c.run(t, func() {
+		time.Sleep(5 * time.Second)
+		c.step(3, -4*time.Second)
+	}, c.arrive, c.wantSessions, c.wantService)
+}
+
+func TestJumpWhileANodeIsDownDeletesNothing(t *testing.T) {
+	c := newClockCluster(3)
+	c.run(t, c.addSessions)
+	c.machines[2].late = true
+	c.run(t, func() {
+		c.clients[0].Want("OK", "SET", "k", "v")
+		c.machines[1].jumped.Store(int64(2 * time.Hour))
+		c.clients[1].Do("AT", "ONE", "SET", "other", "v") // its peer learns of the jump from a message
+		time.Sleep(20 * time.Second)
+		if !c.Nodes[0].Times().Confirmed || c.Nodes[1].Times().Confirmed {
+			c.T.Errorf("the nodes have %+v and %+v", c.Nodes[0].Times(), c.Nodes[1].Times())
+		}
+	}, c.arrive, c.wantRightTime)
 }
 
 func TestEachCorrectionTakesOneEra(t *testing.T) {
