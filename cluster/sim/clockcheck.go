@@ -101,6 +101,9 @@ func (p *clockPromises) checkPoll(r pollResult) {
 	if !before.Confirmed {
 		p.notePoll(n)
 	}
+	if r.members == 1 && w.plan.skew > 0 { // it follows its own skewed clock, and removed members still take its messages
+		p.misled = true
+	}
 	if len(votes) < len(r.answers) {
 		return
 	}

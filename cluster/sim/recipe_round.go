@@ -158,7 +158,10 @@ func (w *world) bounce(n *node, keep int) {
 			return
 		}
 		ahead := Time(n.clock.Read().Millis()-n.wall().UnixMilli()) * millisecond
-		if w.clocks != nil {
+		switch {
+		case w.clocks != nil && w.phase != chaos: // the healed clocks must stay right
+			ahead = 0
+		case w.clocks != nil:
 			ahead = Time(n.clock.Read().Sub(n.clock.Physical())) * millisecond
 		}
 		for _, other := range w.nodes {
