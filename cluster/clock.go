@@ -17,7 +17,7 @@ import (
 func newClock(o *Options, v *view.View) *hlc.Clock {
 	c := hlc.Options{
 		Now: o.Now, Monotonic: o.Monotonic, Ceiling: o.Ceiling, Raise: o.RaiseCeiling, MaxDrift: o.MaxDrift,
-		Steering: &hlc.Steering{Alone: v.Alone, MayNarrow: func() bool { return true }},
+		Steering: &hlc.Steering{Alone: v.Alone},
 	}
 	if keep := o.KeepClock; keep != nil {
 		if c.Uptime = o.Uptime; c.Uptime == nil {

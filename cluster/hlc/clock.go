@@ -196,11 +196,12 @@ func (c *Clock) Tick(present object.HLC, n int) (object.HLC, bool) {
 			return 0, false // as after the start, or when a peer's reading went beyond the ceiling
 		}
 		first := max(uint64(present), last+1)
-		if h := object.HLC(first); h.EraID().Narrow() {
+		next := object.HLC(first)
+		if h := next; h.EraID().Narrow() {
 			if h+object.HLC(n-1) > h.EndOfMilli() { // the commands of a transaction should all see one time
 				h = (h - 1).Add(1)
 			}
-			fits := c.fitsNarrow(present, object.HLC(first), h+object.HLC(n))
+			fits := c.fitsNarrow(present, next, h+object.HLC(n))
 			if !fits {
 				return 0, false
 			}
@@ -210,6 +211,9 @@ func (c *Clock) Tick(present object.HLC, n int) (object.HLC, bool) {
 			return 0, false
 		}
 		if c.last.CompareAndSwap(last, first+uint64(n)-1) {
+			if next.EraID().Narrow() {
+				c.count(next, object.HLC(first+uint64(n)))
+			}
 			return object.HLC(first), true
 		}
 	}

@@ -27,9 +27,9 @@ const (
 type Steering struct {
 	// Alone reports whether the node has no peers. The clock then follows its wall clock by itself, and otherwise waits for Steer.
 	Alone func() bool
-	// MayNarrow reports whether all peers know narrow eras; nil: they do not.
-	MayNarrow func() bool
 
+	// Deprecated: MayNarrow has no effect, because every peer knows narrow eras.
+	MayNarrow func() bool
 	// Deprecated: MayBeginEra has no effect, because every peer knows wide eras.
 	MayBeginEra func() bool
 }
@@ -144,7 +144,7 @@ func (c *Clock) Steer(to func(Times) (Target, bool)) bool {
 	}
 	target.Era = max(target.Era, t.EraID)
 	if target.Era == t.EraID && t.Present+t.Lead-target.Time > lead {
-		if target.Era, ok = t.EraID.Next(s.MayNarrow != nil && s.MayNarrow()); !ok {
+		if target.Era, ok = t.EraID.Next(true); !ok {
 			return false
 		}
 	}
@@ -178,17 +178,18 @@ func (c *Clock) fitsNarrow(present, first, end object.HLC) bool {
 	return fits
 }
 
-// carry counts the readings from first to before end. It returns by how many ms the clock would be ahead if no peer had ever raised it.
+// carry returns by how many ms the readings from first to before end would take the clock ahead, if no peer had ever raised it.
 func (c *Clock) carry(first, end object.HLC) int64 {
 	perMilli := int64(first.PerMilli())
-	now, taken := c.elapsed().Milliseconds()*perMilli, &c.steering.taken
-	for {
+	return (max(c.steering.taken.Load()-c.elapsed().Milliseconds()*perMilli, 0) + int64(end-first)) / perMilli
+}
+
+// count adds issued readings of a narrow era to the carry.
+func (c *Clock) count(first, end object.HLC) {
+	now, taken := c.elapsed().Milliseconds()*int64(first.PerMilli()), &c.steering.taken
+	for swapped := false; !swapped; {
 		before := taken.Load()
-		after := max(before, now) + int64(end-first)
-		swapped := taken.CompareAndSwap(before, after)
-		if swapped {
-			return (after - now) / perMilli
-		}
+		swapped = taken.CompareAndSwap(before, max(before, now)+int64(end-first))
 	}
 }
 

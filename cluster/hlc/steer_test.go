@@ -10,7 +10,7 @@ import (
 
 func newSteered(alone bool) *machine {
 	m := newMachine()
-	m.boots, m.steering = 1, &Steering{Alone: func() bool { return alone }, MayNarrow: func() bool { return true }}
+	m.boots, m.steering = 1, &Steering{Alone: func() bool { return alone }}
 	return m
 }
 
@@ -133,14 +133,6 @@ func TestTimeRunsOnWhereItCannotGoBack(t *testing.T) {
 		if passed := nextReading(t, c).Sub(before); steered || passed != 1000 {
 			t.Errorf("era %d, %v back: steered = %v, and %d ms have passed", before.Era(), step, steered, passed)
 		}
-	}
-}
-
-func TestOlderPeersKeepErasWide(t *testing.T) {
-	m := newSteered(false)
-	m.steering.MayNarrow, m.ceiling = func() bool { return false }, object.Era(20).At(m.at(time.Hour).Millis())
-	if got := m.bootConfirmed().Read().EraID(); got != object.Era(21).ID() {
-		t.Errorf("era %#x", got)
 	}
 }
 

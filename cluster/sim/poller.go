@@ -26,10 +26,7 @@ func (c *clockFaults) steering(n *node) *hlc.Steering {
 	if c == nil {
 		return nil
 	}
-	return &hlc.Steering{
-		Alone:     func() bool { return n.saved.doc != nil && len(c.peersOf(n)) == 0 },
-		MayNarrow: func() bool { return true },
-	}
+	return &hlc.Steering{Alone: func() bool { return n.saved.doc != nil && len(c.peersOf(n)) == 0 }}
 }
 
 func (c *clockFaults) peersOf(n *node) (peers []*node) {
