@@ -118,7 +118,7 @@ func (f *Machine) explain(founder, why string) string {
 // founderAt finds the one node that is up at a founder's address. The reason is empty if gossip shows no node there.
 func (f *Machine) founderAt(at netip.AddrPort, seen []Sighting) (*Sighting, string) {
 	if !at.IsValid() {
-		return nil, "its name has no address"
+		return nil, "its name has no address: check the name and the name servers"
 	}
 	var found *Sighting
 	why := ""

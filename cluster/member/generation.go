@@ -20,7 +20,7 @@ const (
 	generationPause = 5 * time.Second
 )
 
-// generation is the age of a data directory. It grows only while peers send messages, so a copy does not catch up by starting again and again.
+// generation is the age of a data directory. It grows only while the node has a link, so a refused copy does not catch up by starting again and again.
 //
 // Invariant: a generation is synced before a peer hears of it.
 type generation struct {

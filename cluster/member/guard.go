@@ -86,8 +86,8 @@ func (g *Guard) Err() error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("data directory %s %w. To rebuild this node: empty its data directory, and start it with --replace %s. "+
-		"If you are restoring all nodes from snapshots, start each node once with --accept-data-loss", g.dir, ErrRolledBack, HexID(g.self))
+	return fmt.Errorf("data directory %s %w. Use its newest directory if you have it. To rebuild this node: empty its data directory, and start it with --replace %s. "+
+		"If you are starting all nodes from snapshots, start each node once with --accept-data-loss", g.dir, ErrRolledBack, HexID(g.self))
 }
 
 // refuseStale is peer.Options.OnStale.

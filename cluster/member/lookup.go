@@ -61,6 +61,9 @@ func ownFounder(c founding.Charter, at []netip.AddrPort, gossip string, local []
 	case 1:
 		return mine[0], nil
 	case 0:
+		if i := slices.Index(at, netip.AddrPort{}); i >= 0 {
+			return 0, fmt.Errorf("%w, or it is %s, whose name does not resolve: check the name and the name servers", errNotFounder, c.Founders[i])
+		}
 		return 0, fmt.Errorf("%w: its gossip is at %s, its client ports are %s, and the list is %s", errNotFounder, gossip, strings.Join(clients, " and "),
 			strings.Join(c.Founders, ","))
 	}

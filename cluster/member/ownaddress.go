@@ -5,7 +5,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
@@ -102,12 +101,10 @@ func sourceToward(to netip.Addr) netip.Addr {
 func resolveSeeds(ctx context.Context, seeds []string) []netip.Addr {
 	ctx, done := context.WithTimeout(ctx, seedNamesFor)
 	defer done()
-	ips := make([]netip.Addr, len(seeds))
-	var asked sync.WaitGroup
-	for i := range seeds {
-		asked.Go(func() { ips[i] = lookup(ctx, founding.Charter{Founders: seeds[i : i+1]})[0].Addr() })
+	var ips []netip.Addr
+	for _, at := range lookup(ctx, founding.Charter{Founders: seeds}) {
+		ips = append(ips, at.Addr())
 	}
-	asked.Wait()
 	return ips
 }
 

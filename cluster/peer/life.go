@@ -59,10 +59,19 @@ func (k *link) contestLocked(h *half) Refusal {
 			k.wakeLocked()
 		}
 		return RefusedInUse
-	case h.inc > k.life && h.generation != 0 && h.generation < k.generation: // an earlier life is the original, which has lost nothing
+	case h.inc > k.life && h.generation != 0 && h.generation < k.generation && !k.resumesLocked(h): // an earlier life is the original
 		return RefusedStale
 	}
 	return 0
+}
+
+// keptEnds is for how many earlier lives a link remembers their last generation.
+const keptEnds = 16
+
+// resumesLocked reports whether h comes from the directory that an earlier life has left. A copy of it may have run meanwhile.
+// That life may have ended before it could send its last generation.
+func (k *link) resumesLocked(h *half) bool {
+	return slices.Contains(k.ends, h.generation) || slices.Contains(k.ends, h.generation-1)
 }
 
 // meetLocked gives the link to the life at the other end of h, and returns the connections of another life, which the link drops.
@@ -71,6 +80,9 @@ func (k *link) meetLocked(h *half) (stale []*half) {
 	if h.inc == k.life {
 		k.generation = max(k.generation, h.generation)
 		return nil
+	}
+	if k.generation != 0 {
+		k.ends = append(k.ends[max(len(k.ends)-keptEnds+1, 0):], k.generation)
 	}
 	k.life, k.generation = h.inc, h.generation
 	if k.in != nil {

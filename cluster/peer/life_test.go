@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // lifeOfTwo starts a life of node 2 that dials node 1. It takes over the address of node 2 if o has no listener.
@@ -63,6 +65,18 @@ func TestOriginalReturnsAfterItsCopy(t *testing.T) {
 		stop(t, twin)
 		original := lifeOfTwo(t, net, Options{Incarnation: 5, Generation: func() uint64 { return 3 }})
 		within(t, 5*time.Second, "the original is linked", original.has("up 1"))
+	})
+}
+
+func TestOriginalRestartsAfterACopyOfItsStoppedDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := newNetwork()
+		nodeOne(t, net)
+		for i, generation := range []uint64{3, 7, 9, 3} { // the original, two lives of its copy, the original
+			n := lifeOfTwo(t, net, Options{Incarnation: object.Incarnation(5 + i), Generation: func() uint64 { return generation }})
+			within(t, 5*time.Second, "the life is linked", n.has("up 1"))
+			stop(t, n)
+		}
 	})
 }
 

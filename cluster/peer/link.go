@@ -38,6 +38,7 @@ type link struct {
 	in         *half
 	life       object.Incarnation // of the peer, as it was last met
 	generation uint64             // the latest that this life has sent
+	ends       []uint64           // the last generations of earlier lives
 	ping       ping
 	owed       uint64 // ping to answer as soon as there is a connection out
 	owes       bool

@@ -248,6 +248,9 @@ func (c Client) badAddr() error {
 }
 
 func (c Client) unreachable(err error) error {
+	if errors.As(err, new(*net.DNSError)) {
+		return fmt.Errorf("ask the node at --addr %s: %w. Check the name and the name servers, or give an IP address", c.Addr, err)
+	}
 	if c.Addr == DefaultAddr && c.Flags == "" {
 		return fmt.Errorf("ask the node at --addr %s: %w. Is it running?\nTo ask another node, give --addr or set %s. rondo dev uses 127.0.0.1:7001 by default",
 			c.Addr, err, conf.AddrEnv)

@@ -57,7 +57,7 @@ type Site struct {
 }
 
 func (s Site) copies(original Site) bool {
-	shares := len(s.Keys)+len(original.Keys) == 0 || slices.ContainsFunc(s.Keys, func(k string) bool { return slices.Contains(original.Keys, k) })
+	shares := len(original.Keys) == 0 || slices.ContainsFunc(s.Keys, func(k string) bool { return slices.Contains(original.Keys, k) })
 	return original.Addr != "" && s.Addr != original.Addr && !shares
 }
 

@@ -13,6 +13,7 @@ func TestOnlyANewAddressWithANewKeyIsACopy(t *testing.T) {
 		"a move":               {Site{"db9:6379", []string{"old"}}, original, false},
 		"a move in a rotation": {Site{"db9:6379", []string{"new", "old"}}, original, false},
 		"a move without keys":  {Site{Addr: "db9:6379"}, Site{Addr: "db1:6379"}, false},
+		"a node that grows":    {original, Site{Addr: "127.0.0.1:6379"}, false},
 		"a new key":            {Site{"db1:6379", []string{"new"}}, original, false},
 		"an upgrade":           {original, Site{}, false},
 	} {
