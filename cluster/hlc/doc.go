@@ -11,7 +11,7 @@
 //	Tick      the later of the present and Latest + 1
 //	Read      the later of the present and Latest; issues nothing
 //	Observe   Latest becomes what a peer has read, unless that is too far ahead of the present
-//	Steer     corrects the present; going back by more than a few seconds begins a new era (docs/design/clock.md)
+//	Steer     corrects the present; going back by more than half a second may begin a new era (docs/design/clock.md)
 //	MakeRoom  the ceilings go up: waits for the disk
 //
 // Invariant: every reading issued is above every reading issued or observed before.

@@ -12,7 +12,9 @@ const (
 	maxTolerance = 250
 	// leastSkew is the least result of MaxSkew.
 	leastSkew = 5000
-	// maxLead is by how many ms the present may go back within an era. The readings lose that lead within slewTime ms.
+	// FirstSparingEra is the era from which small steps back are slewed. Earlier steps use an era, which keeps TTLs exact.
+	FirstSparingEra object.Era = 8
+	// maxLead is by how many ms the present may go back within such an era. The readings lose that lead within slewTime ms.
 	maxLead  = 5000
 	slewTime = 10_000
 	// MaxOwnLead is by how many ms a node's lead may exceed the lead of its peers, who would refuse readings that are much further ahead.
@@ -138,7 +140,10 @@ func (c *Clock) Steer(to func(Times) (Target, bool)) bool {
 	if !ok {
 		return false
 	}
-	lead := min(target.Lead+MaxOwnLead, maxLead)
+	lead := int64(MaxOwnLead)
+	if t.EraID >= FirstSparingEra.ID() {
+		lead = min(target.Lead+MaxOwnLead, maxLead)
+	}
 	if c.Agree(target.Time, t.Wall) {
 		target.Time = t.Wall
 	}

@@ -14,6 +14,13 @@ func newSteered(alone bool) *machine {
 	return m
 }
 
+// newSparing returns a machine that has had many corrections.
+func newSparing(alone bool) *machine {
+	m := newSteered(alone)
+	m.ceiling = FirstSparingEra.At(m.at(-time.Minute).Millis())
+	return m
+}
+
 // bootConfirmed starts a member whose wall clock a poll has confirmed.
 func (m *machine) bootConfirmed() *Clock {
 	c := m.boot(0)
@@ -75,7 +82,7 @@ func TestDailyCorrectionsForTenYears(t *testing.T) {
 
 func TestTimeRunsAfterEveryStepBack(t *testing.T) {
 	for _, step := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond, time.Second, 5 * time.Second, 5001 * time.Millisecond, time.Hour} {
-		m := newSteered(true)
+		m := newSparing(true)
 		c := m.boot(0)
 		nextReading(t, c)
 		m.wall -= step
@@ -89,13 +96,13 @@ func TestTimeRunsAfterEveryStepBack(t *testing.T) {
 			t.Errorf("%v back: %d of 200 ms have passed", step, passed)
 		}
 		m.pass(10 * time.Second)
-		if now := c.Read(); now.UnixMilli() != m.at(0).Millis() || (now.Era() > 0) != (step > 5*time.Second) {
+		if now := c.Read(); now.UnixMilli() != m.at(0).Millis() || (now.Era() > FirstSparingEra) != (step > 5*time.Second) {
 			t.Errorf("%v back: era %d, %d ms ahead", step, now.Era(), now.UnixMilli()-m.at(0).Millis())
 		}
 	}
 }
 
-func TestFrequentSmallStepsUseNoEra(t *testing.T) {
+func TestFrequentSmallStepsUseFewEras(t *testing.T) {
 	m := newSteered(true)
 	c := m.boot(0)
 	for range 5000 {
@@ -103,7 +110,7 @@ func TestFrequentSmallStepsUseNoEra(t *testing.T) {
 		nextReading(t, c)
 		m.pass(30 * time.Second)
 	}
-	if now := c.Read(); now != m.at(0) {
+	if now := c.Read(); now != FirstSparingEra.At(m.at(0).Millis()) {
 		t.Errorf("era %d, %d ms ahead", now.Era(), now.UnixMilli()-m.at(0).Millis())
 	}
 }
@@ -111,11 +118,11 @@ func TestFrequentSmallStepsUseNoEra(t *testing.T) {
 // Peers would refuse the readings of a member that kept a lead of seconds by itself.
 func TestMemberKeepsOnlyALeadThatItsPeersShare(t *testing.T) {
 	for shared, era := range map[int64]object.Era{0: 1, 2400: 1, 2500: 0, 3000: 0} {
-		m := newSteered(false)
+		m := newSparing(false)
 		c := m.bootConfirmed()
 		m.wall -= 3 * time.Second
 		c.Steer(func(t Times) (Target, bool) { return Target{Time: t.Wall, Confirmed: true, Lead: shared}, true })
-		if got := c.Read().Era(); got != era {
+		if got := c.Read().Era(); got != FirstSparingEra+era {
 			t.Errorf("the peers lead by %d ms: era %d", shared, got)
 		}
 	}

@@ -115,7 +115,7 @@ func (p *clockPromises) checkPoll(r pollResult) {
 			w.fail("I72 confirmed", -1, "node %d may delete by %+v, though a member has answered %+v", n.index, t, v)
 		}
 	}
-	if together && t.EraID != before.EraID && Time(before.Present+before.Lead-t.Present)*millisecond <= smallStep {
+	if together && before.EraID >= hlc.FirstSparingEra.ID() && t.EraID != before.EraID && Time(before.Present+before.Lead-t.Present)*millisecond <= smallStep {
 		w.fail("I74 small step", -1, "node %d has used an era to go from %+v to %+v", n.index, before, t)
 	}
 	agree := earliest >= object.FirstEraTime && Time(latest-earliest)*millisecond <= leastSkew-second

@@ -300,7 +300,7 @@
 //	I71 minority    a minority's wrong clocks do not move the time of a confirmed node, and its guesses move it by the accepted drift at most
 //	I72 confirmed   a node's time counts as confirmed, and so may delete data, only after half of the clocks have reached it
 //	I73 speed       a confirmed time does not stand still
-//	I74 small step  members whose times agree use no era for a step back of a few seconds
+//	I74 small step  after some corrections, members whose times agree use no era for a step back of a few seconds
 //	I75 skew        a majority whose wall clocks are a few seconds apart confirms a time
 //	I76 carry       the readings that an operation reserves move the time by 100 ms at most
 //	I80 fed         each acknowledged write of a covered key is in the feed, unless as many outboxes were lost as its level has copies

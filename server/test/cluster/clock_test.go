@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/engine/memstore"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/internal/servertest"
@@ -246,15 +247,23 @@ func TestSmallStepBackStopsNoTTL(t *testing.T) {
 	}
 }
 
-func TestSmallStepsBackUseNoEra(t *testing.T) {
+// useEras makes so many corrections that further small steps are slewed.
+func (c *clockCluster) useEras() {
+	for step := range time.Duration(hlc.FirstSparingEra) {
+		c.step(len(c.machines), time.Minute*(time.Duration(hlc.FirstSparingEra)-step))
+	}
+	c.step(len(c.machines), 0)
+}
+
+func TestFrequentSmallStepsBackUseFewEras(t *testing.T) {
 	c := newClockCluster(3)
 	c.run(t, c.addSessions, func() {
-		for step := range time.Duration(5) {
+		for step := range time.Duration(20) {
 			c.step(3, -3*time.Second*(step+1))
-			c.wantService()
 			time.Sleep(10 * time.Second)
+			c.wantService()
 		}
-		if era := c.Nodes[0].Times().EraID; era != 0 {
+		if era := c.Nodes[0].Times().EraID; era != hlc.FirstSparingEra.ID() {
 			c.T.Errorf("the cluster is in era %#x", era)
 		}
 	})
@@ -263,7 +272,7 @@ func TestSmallStepsBackUseNoEra(t *testing.T) {
 // The node that was down has not followed the step, and would refuse the readings of peers that keep their lead.
 func TestNodeReturnsDuringASmallStepBack(t *testing.T) {
 	c := newClockCluster(3)
-	c.run(t, c.addSessions)
+	c.run(t, c.addSessions, c.useEras)
 	c.machines[2].late = true
 	c.run(t, func() {
 		time.Sleep(5 * time.Second)
@@ -276,7 +285,7 @@ func TestJumpWhileANodeIsDownDeletesNothing(t *testing.T) {
 	c.run(t, c.addSessions)
 	c.machines[2].late = true
 	c.run(t, func() {
-		c.clients[0].Want("OK", "SET", "k", "v")
+		time.Sleep(5 * time.Second) // the two nodes confirm the time
 		c.machines[1].jumped.Store(int64(2 * time.Hour))
 		c.clients[1].Do("AT", "ONE", "SET", "other", "v") // its peer learns of the jump from a message
 		time.Sleep(20 * time.Second)
