@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/engine/object"
 )
 
 const (
@@ -34,8 +35,9 @@ type Agreement struct {
 
 	open     bool // a poll is needed, even if this node's own times agree
 	next     time.Duration
-	wallLead int64  // against the monotonic clock, at the last poll
-	refusals uint64 // of the clock, at the last poll
+	wallLead int64        // against the monotonic clock, at the last poll
+	refusals uint64       // of the clock, at the last poll
+	era      object.EraID // at the last poll. A node that outgrows a narrow era tells its idle peers
 }
 
 // NewAgreement returns the agreement of a node that starts. now reads its monotonic clock.
@@ -69,12 +71,12 @@ func (a *Agreement) Due() bool {
 	if stepped {
 		a.heard = 0
 	}
-	news := stepped || a.open || !t.Confirmed || refusals != a.refusals
+	news := stepped || a.open || !t.Confirmed || refusals != a.refusals || t.EraID != a.era
 	agrees := a.clock.AgreeFirmly(t.Wall, t.Present) && a.clock.Agree(t.Read, t.Present+t.Lead)
 	if !news && (agrees || a.now() < a.next) {
 		return false
 	}
-	a.open, a.refusals, a.wallLead = false, refusals, wallLead
+	a.open, a.refusals, a.wallLead, a.era = false, refusals, wallLead, t.EraID
 	a.guessAt = cmp.Or(a.guessAt, a.now()+StartPatience)
 	return true
 }

@@ -94,7 +94,9 @@ func verdict(votes []Vote, members int, near int64) (t hlc.Target) {
 
 	if t.Confirmed {
 		// One clock may have jumped, or the other may have stood still. Only the wall clocks of a majority can tell.
-		if own := votes[0]; own.Confirmed && min(distance(t.Time, own.Present), distance(t.Time, own.Wall)) > near {
+		own := votes[0]
+		outvoted := hasMajority && clamp(own.Wall, first, last) != own.Wall
+		if own.Confirmed && !outvoted && min(distance(t.Time, own.Present), distance(t.Time, own.Wall)) > near {
 			t.Time = own.Present
 		}
 		if hasMajority {

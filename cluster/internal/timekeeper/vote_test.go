@@ -36,6 +36,7 @@ func TestVerdict(t *testing.T) {
 		"a third member decides a tie":         {3, []Vote{running(ahead, ahead), healthy, healthy}, right, confirmed},
 		"two of five have jumped":              {5, []Vote{healthy, running(ahead, ahead), running(ahead, ahead)}, right, confirmed},
 		"one of the two that have jumped":      {5, []Vote{running(ahead, ahead), running(ahead, ahead), healthy}, ahead, guessed},
+		"an outvoted jump takes the median":    {6, []Vote{running(ahead, ahead), running(right+near, right), healthy, healthy, healthy}, right, confirmed},
 		"a jumped peer has begun an era":       {3, []Vote{healthy, in(1, running(ahead, ahead))}, right, confirmed},
 		"a minority has missed a correction":   {5, []Vote{running(right, ahead), in(1, healthy)}, right, confirmed},
 
