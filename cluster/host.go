@@ -125,7 +125,7 @@ func (p *partition) ReadTook(t dynamo.Time) {
 }
 
 // Speculate implements dynamo.Host.
-func (p *partition) Speculate(questions int) bool { return p.node.hedger.Speculate(questions) }
+func (p *partition) Speculate(questions int) bool { return p.node.hedger.Hedge(questions) }
 
 // hedger decides when a slow read asks more replicas. It is one dynamo.Pace for all reads of the node.
 type hedger struct {
@@ -142,11 +142,11 @@ func (h *hedger) CountRead() {
 	h.pace.ReadBegins()
 }
 
-// Speculate implements multislot.Hedger.
-func (h *hedger) Speculate(questions int) bool {
+// Hedge implements multislot.Hedger.
+func (h *hedger) Hedge(questions int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.pace.Speculate(questions)
+	return h.pace.Hedge(questions)
 }
 
 // Random implements dynamo.Host.

@@ -416,7 +416,7 @@ func LaneOf(m wire.Message) (key int, ok bool) {
 func partitionOf(m wire.Message) (partition int, ok bool) {
 	switch of := m.(type) {
 	case *wire.Ask, *wire.Answer:
-		p, ok := dynamo.ClaimOf(m)
+		p, ok := dynamo.PermissionOf(m)
 		if !ok {
 			p, ok = dynamo.RoundOf(m)
 		}

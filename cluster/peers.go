@@ -82,8 +82,8 @@ func lacksRoom(clock *hlc.Clock, m wire.Message, present object.HLC) bool {
 // needsCeiling is false for the messages about the permission to write, which carry no rows. A node without a working disk must still hand
 // over its partitions.
 func needsCeiling(m wire.Message) bool {
-	_, claims := dynamo.ClaimOf(m)
-	return !claims
+	_, ofPermission := dynamo.PermissionOf(m)
+	return !ofPermission
 }
 
 // refuseUnable answers a request about keys that this node cannot handle, so that its sender turns to other owners at once.
@@ -105,7 +105,7 @@ func (p *partition) sendLocked(e dynamo.Envelope) {
 		p.core.Unsent(m)
 	}
 	// A link that works may be connecting again. The core then repeats the question.
-	if _, claims := dynamo.ClaimOf(e.Message); claims && !p.node.links.Linked(e.To) {
+	if _, asks := dynamo.PermissionOf(e.Message); asks && !p.node.links.Linked(e.To) {
 		p.core.Unasked(e.To)
 	}
 }

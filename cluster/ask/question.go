@@ -29,8 +29,10 @@ const (
 	Secret Question = 4
 	// Usage: -> u64*, the fields of cluster.Usage
 	Usage Question = 5
-	// Claim (6) is asked and answered by the cores of a partition.
-	Claim Question = dynamo.AskClaim
+	// Permission (6) is asked and answered by the cores of a partition.
+	Permission Question = dynamo.AskPermission
+	// Deprecated: Use Permission.
+	Claim = Permission
 	// Wait: since u64 | (uvarint len | queue)* -> nothing, once one of the keys is written
 	Wait Question = 7
 	// WaitEnd has the ID of the Wait that ends, and names the queues whose next waiter is to be woken. It gets no answer.

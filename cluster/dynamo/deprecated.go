@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -68,3 +69,18 @@ func (p *Partition) ReadSlot(states []byte, m *wire.MultiRead, i int) (digest ui
 	p.beginStep()
 	return new(SlotReader).Read(p, states, m, i)
 }
+
+// AskClaim is the former name of AskPermission.
+//
+// Deprecated: Use AskPermission.
+const AskClaim = AskPermission
+
+// ClaimOf is the former name of PermissionOf.
+//
+// Deprecated: Use PermissionOf.
+func ClaimOf(m wire.Message) (ring.Partition, bool) { return PermissionOf(m) }
+
+// Speculate is the former name of Hedge.
+//
+// Deprecated: Use Hedge.
+func (p *Pace) Speculate(questions int) bool { return p.Hedge(questions) }

@@ -35,7 +35,7 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 		return
 	}
 	// The only replica may still need the permission of a former owner.
-	single := dp.Single && (dp.Alone || len(dp.permission.missing) == 0 || !dp.Place.Exclusive(r)) && !dp.needsLeader(r)
+	single := dp.Single && (dp.Alone || len(dp.permission.missing) == 0 || !dp.Place.NeedsPermission(r)) && !dp.needsLeader(r)
 	if !single && dp.ops.Overloaded() {
 		dp.Stats.Overloaded++
 		dp.ops.Answer(r, ErrOverloaded, 0)
@@ -108,7 +108,7 @@ func passesRead(en *local.Env, r *request.Call) bool {
 // runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
 func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSet) {
 	pm := dp.permission
-	if !dp.Place.Exclusive(r) || len(pm.missing) == 0 && (!pm.Defers() || pm.decided) {
+	if !dp.Place.NeedsPermission(r) || len(pm.missing) == 0 && (!pm.Defers() || pm.decided) {
 		dp.runWrite(now, r, reads)
 		return
 	}

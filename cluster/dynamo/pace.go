@@ -53,8 +53,8 @@ func (p *Pace) ReadTook(t Time) {
 	}
 }
 
-// Speculate reports whether the budget allows so many questions more, and takes them from it.
-func (p *Pace) Speculate(questions int) bool {
+// Hedge reports whether the budget allows so many questions more, and takes them from it.
+func (p *Pace) Hedge(questions int) bool {
 	cost := questions * questionCost
 	if p.spent+cost > paceBurst*questionCost {
 		return false

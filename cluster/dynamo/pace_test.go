@@ -46,7 +46,7 @@ func TestPaceSlow(t *testing.T) {
 func TestPaceBudget(t *testing.T) {
 	var p Pace
 	asked := 0
-	for p.Speculate(1) {
+	for p.Hedge(1) {
 		asked++
 	}
 	if asked != paceBurst {
@@ -55,7 +55,7 @@ func TestPaceBudget(t *testing.T) {
 	asked = 0
 	for range 10_000 {
 		p.ReadBegins()
-		if p.Speculate(1) {
+		if p.Hedge(1) {
 			asked++
 		}
 	}

@@ -32,10 +32,10 @@ import (
 //	reading    d is the primary. It gets no write, so it asks nobody
 //	stable     d runs an INCR on the old value. Then it acks the rows of a: both clients get the same answer
 
-// AskClaim is the question for a permission, as wire.Ask.What: flags u8 -> verdict u8. Flag 1 says that the asker has bypassed
+// AskPermission is the question for a permission, as wire.Ask.What: flags u8 -> verdict u8. Flag 1 says that the asker has bypassed
 // the other node: it could not reach it, and runs writes without its permission. Verdict 1 gives permission. Verdict 2 says
 // that the other node is the primary.
-const AskClaim = 6
+const AskPermission = 6
 
 const (
 	permissionBypassed = 1 // flag
@@ -54,10 +54,10 @@ const (
 	yieldFor = 1000 * Millisecond
 )
 
-// ClaimOf returns the partition that such a question or its answer is for, false for any other message.
-func ClaimOf(m wire.Message) (ring.Partition, bool) {
+// PermissionOf returns the partition that such a question or its answer is for, false for any other message.
+func PermissionOf(m wire.Message) (ring.Partition, bool) {
 	if ask, ok := m.(*wire.Ask); ok {
-		return ring.Partition(ask.Partition), ask.What == AskClaim
+		return ring.Partition(ask.Partition), ask.What == AskPermission
 	}
 	answer, ok := m.(*wire.Answer)
 	if !ok || answer.ID&local.AskIDs == 0 || answer.ID&local.RoundIDs != 0 {
@@ -229,7 +229,7 @@ func (pm *permission) askPermissions(now Time) {
 // send sends a question. Number 0 asks nothing: it only brings the flags.
 func (pm *permission) send(to object.NodeID, question uint64, flags byte, budget uint32) {
 	id := pm.Place.AskID(question & (local.RoundIDs - 1))
-	pm.Out.Send(to, &wire.Ask{Header: pm.Out.Header(id, budget), What: AskClaim, Body: []byte{flags}})
+	pm.Out.Send(to, &wire.Ask{Header: pm.Out.Header(id, budget), What: AskPermission, Body: []byte{flags}})
 }
 
 // wake sets the timer for the open questions.
@@ -357,7 +357,7 @@ func (pm *permission) wakeWaiting() {
 
 // stopAwaiting bypasses an owner if a message that was refused for its clock is its answer.
 func (pm *permission) stopAwaiting(from object.NodeID, m wire.Message) {
-	if _, ok := ClaimOf(m); ok && m.Kind() == wire.KindAnswer {
+	if _, ok := PermissionOf(m); ok && m.Kind() == wire.KindAnswer {
 		pm.cannotAsk(from)
 	}
 }

@@ -133,5 +133,5 @@ func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool {
 	return true
 }
 
-// Speculate implements multiread.Host.
-func (rs *multiReads) Speculate(questions int) bool { return rs.n.Speculate(questions) }
+// Hedge implements multiread.Host.
+func (rs *multiReads) Hedge(questions int) bool { return rs.n.Speculate(questions) }

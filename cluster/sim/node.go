@@ -341,7 +341,7 @@ func (n *node) ready(p int) (more bool) {
 		n.storeBatch(p, r)
 	}
 	for _, e := range r.Messages {
-		if _, claims := dynamo.ClaimOf(e.Message); claims && (w.plan.unasked || !n.linked(w.nodeOf(e.To))) {
+		if _, asks := dynamo.PermissionOf(e.Message); asks && (w.plan.unasked || !n.linked(w.nodeOf(e.To))) {
 			part.Unasked(e.To)
 			continue
 		}

@@ -39,7 +39,7 @@ type multiReply struct {
 // Hedger limits how often the node's reads ask further replicas. See dynamo.Pace.
 type Hedger interface {
 	CountRead()
-	Speculate(questions int) bool
+	Hedge(questions int) bool
 }
 
 // Reader drives the multi-reads of a node, each on its caller's goroutine. It is their multiread.Host.
@@ -171,5 +171,5 @@ func (rs *Reader) Alive(id object.NodeID) bool {
 // Send implements multiread.Host.
 func (rs *Reader) Send(to object.NodeID, m wire.Message) bool { return rs.Links.Send(to, m) }
 
-// Speculate implements multiread.Host.
-func (rs *Reader) Speculate(questions int) bool { return rs.hedger.Speculate(questions) }
+// Hedge implements multiread.Host.
+func (rs *Reader) Hedge(questions int) bool { return rs.hedger.Hedge(questions) }

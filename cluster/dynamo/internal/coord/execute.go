@@ -383,7 +383,7 @@ func (co *Coordinator) EndIfStale(now timing.Time, op *inflight.Op, bypasses uin
 		return false
 	case now >= op.Deadline() && !co.ops.WaitsForBusy(now, op): // this node stood still
 		co.Expire(now, op)
-	case op.Gather.Bypasses != bypasses && co.Place.Exclusive(op.Req):
+	case op.Gather.Bypasses != bypasses && co.Place.NeedsPermission(op.Req):
 		co.dispatcher.BeginAgain(now, op)
 	default:
 		return false

@@ -100,7 +100,7 @@ func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 // outlivesPermission reports whether a former owner's write is still under way when a later plan puts another node on the preference
 // list. That node does not know the former owner, and runs writes without its permission: this write must not succeed after them.
 func outlivesPermission(op *inflight.Op, pl *local.Placement) bool {
-	if op.Self >= 0 || pl.Self >= 0 || op.Req == nil || !pl.Exclusive(op.Req) {
+	if op.Self >= 0 || pl.Self >= 0 || op.Req == nil || !pl.NeedsPermission(op.Req) {
 		return false
 	}
 	known := listed(op.IDs, op.Nodes[:op.Replicas], quorum.Before)

@@ -45,7 +45,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	}
 	stamp := object.Stamp{HLC: hlc, Node: en.Opts.ID, Inc: en.Opts.Inc}
 	r.Exec.In.Alone, r.Exec.In.First = en.Alone, en.Place.First && !r.Exec.In.Bypass
-	r.Exec.In.MayDiverge = !en.Single && !en.Place.Exclusive(r) && !allAlive(en)
+	r.Exec.In.MayDiverge = !en.Single && !en.Place.NeedsPermission(r) && !allAlive(en)
 	r.Exec.In.NewFirst = en.Place.NewFirst()
 	changed := r.Exec.Step(r.Op, stamp, en.Host.Random())
 	if err := r.WantsMore(); err != nil {
@@ -140,7 +140,7 @@ func disown(r *request.Call, en *local.Env) {
 	for i := range r.Exec.View.Keys {
 		object.Disown(&r.Exec.View.Keys[i], en.Disowned)
 	}
-	r.Exec.In.Bypass = !en.Place.Exclusive(r) && en.Disowned >= en.Purged()
+	r.Exec.In.Bypass = !en.Place.NeedsPermission(r) && en.Disowned >= en.Purged()
 }
 
 // CheckKeyLevels refuses an evaluated request if one of its keys does not allow its level. Only the evaluation shows which keys a script

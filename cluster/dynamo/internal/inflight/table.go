@@ -60,7 +60,7 @@ func (ot *Table) Drained() bool {
 	}
 	return !slices.ContainsFunc(ot.All.Entries, func(e Entry) bool {
 		op := e.Op
-		return op != nil && op.Req != nil && op.Phase != AwaitingPermission && op.Phase != Forwarding && op.Phase != Coordinating && ot.Place.Exclusive(op.Req)
+		return op != nil && op.Req != nil && op.Phase != AwaitingPermission && op.Phase != Forwarding && op.Phase != Coordinating && ot.Place.NeedsPermission(op.Req)
 	})
 }
 

@@ -39,7 +39,7 @@ type Host interface {
 	Alive(object.NodeID) bool
 	// HintRoom reports whether the node takes more hints: those of all its partitions together are bounded.
 	HintRoom() bool
-	// ReadBegins, ReadTook and Speculate are Pace's, of the node.
+	// ReadBegins and ReadTook are those of the node's Pace, and Speculate is its Hedge.
 	ReadBegins() timing.Time
 	ReadTook(timing.Time)
 	Speculate(questions int) bool

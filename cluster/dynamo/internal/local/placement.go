@@ -83,8 +83,8 @@ func (pl *Placement) confirmFirst(drained ring.Epoch) {
 // NewFirst returns object.Input.NewFirst.
 func (pl *Placement) NewFirst() bool { return pl.First && !pl.confirmed }
 
-// Exclusive reports whether an operation needs the permission to write. Levels below QUORUM promise nothing that two primaries could break.
-func (pl *Placement) Exclusive(r *request.Call) bool {
+// NeedsPermission reports whether an operation needs the permission to write. Levels below QUORUM promise nothing that two primaries could break.
+func (pl *Placement) NeedsPermission(r *request.Call) bool {
 	return r.InRegister() || r.Write && !r.WriteLevel.Sloppy && r.WriteLevel.Level.Majority(pl.Least())
 }
 

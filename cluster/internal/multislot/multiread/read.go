@@ -21,8 +21,8 @@ type Host interface {
 	Send(to object.NodeID, m wire.Message) bool
 	// ReadOwn answers a request from this node's rows. If these are not durable yet, the host calls Read.OwnDurable later.
 	ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durable bool)
-	// Speculate is that of dynamo.Pace.
-	Speculate(questions int) bool
+	// Hedge is that of dynamo.Pace.
+	Hedge(questions int) bool
 }
 
 // Options are the parameters of a Read.
@@ -326,7 +326,7 @@ func (r *Read) Tick(now dynamo.Time) {
 	switch {
 	case now >= end || slices.ContainsFunc(w.requests, func(q request) bool { return !r.chooser.alive(q.to) }):
 		*w = window{}
-	case !w.widened && (now >= w.began+r.opt.Timeout/4 || r.host.Speculate(1)):
+	case !w.widened && (now >= w.began+r.opt.Timeout/4 || r.host.Hedge(1)):
 		w.widened = true
 		r.rounds++
 		r.askPeers(func(s *slot) uint64 { return r.chooser.live(s.number) &^ s.first })
