@@ -122,11 +122,17 @@ func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSe
 		dp.ops.Refuse(r, pm.refusal)
 	case dp.forwarder.lacksKeys(r, reads):
 		dp.forwarder.refuseHere(now, r, object.ErrUnreachable)
+	case reads.Flush == 0 && pm.mayGoAround():
+		if !pm.Asking() {
+			pm.beginAsking(now)
+		}
+		r.Reroute(route.Locked)
+		dp.txns.need().EnqueueFenced(now, r, reads)
 	default:
 		op := dp.ops.Create(r)
 		op.Phase = inflight.AwaitingPermission
 		dp.ops.List(op)
-		if !pm.asking() && len(pm.missing) > 0 {
+		if !pm.Asking() && len(pm.missing) > 0 {
 			pm.beginAsking(now)
 		}
 	}
@@ -243,6 +249,8 @@ func (dp *dispatcher) workOn(now Time, op *inflight.Op, w local.Work) {
 		dp.permission.decided = true
 		dp.BeginAgain(now, op)
 		dp.permission.decided = false
+	case w.Kind == local.WorkOverdue:
+		dp.passOver(now, op, w.Node)
 	case w.Kind == local.WorkDead && op.Phase == inflight.Forwarding:
 		if op.Forward.Awaits(w.Node) {
 			dp.forwarder.forwardLost(now, op)
@@ -253,6 +261,18 @@ func (dp *dispatcher) workOn(now Time, op *inflight.Op, w local.Work) {
 		dp.tick(now, op)
 	default:
 		dp.coord.Tick(now, op)
+	}
+}
+
+// passOver lets an operation go on without a node whose answers are overdue, if that is safe and can help.
+func (dp *dispatcher) passOver(now Time, op *inflight.Op, late object.NodeID) {
+	switch op.Phase {
+	case inflight.Gathering:
+		dp.coord.HedgeFor(op, late)
+	case inflight.Forwarding:
+		if next := dp.choose(op.Req); op.Forward.Awaits(late) && !op.Delayed && next >= 0 && dp.Place.IDs[next] != late {
+			dp.forwarder.withdraw(now, op)
+		}
 	}
 }
 

@@ -60,7 +60,7 @@ func judge(p *Partition) (calmness, object.HLC) {
 		return notCalm, 0
 	case !p.hints.Empty(), len(en.OutOfSync.Nodes) > 0, en.Out.Order != nil, en.Out.Removals != nil:
 		return notCalm, 0
-	case pm.asking(), pm.Defers(), pm.owesNotice():
+	case pm.Asking(), pm.Defers(), pm.owesNotice():
 		return notCalm, 0
 	case !pm.Undisputed():
 		return calm, floor

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -152,6 +153,9 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 			err = ErrClockCeiling
 			break
 		}
+		if fw.Opts.Forwards != nil {
+			fw.Opts.Forwards.Expired()
+		}
 		if op.Delayed && now < op.Deadline() || fw.ops.WaitsForBusy(now, op) {
 			r.Slack = 2 * (now - op.Forward.SentAt)
 			fw.dispatcher.BeginAgain(now, op) // large work has used up its time to start
@@ -216,6 +220,23 @@ func (fw *forwarder) forwardLost(now Time, op *inflight.Op) {
 	}
 }
 
+// withdraw stops waiting for a node that may still run an operation. A read begins again. The driver repeats a transaction, or an overwrite
+// with the short limit. Any other write keeps waiting, because it has no recovery, or one that takes longer than most pauses.
+//
+// Only the first try is withdrawn. Otherwise a transaction that makes each primary late would never end.
+func (fw *forwarder) withdraw(now Time, op *inflight.Op) {
+	r, f := op.Req, &op.Forward
+	repeatable := f.Repeatable && !r.Repeats() || f.Origin.Node != 0 && f.LimitAt-f.SentAt <= shortLimit && !r.InRegister()
+	recovered := repeatable && r.Recovers && fw.Place.NeedsPermission(r) && txn.MajorityMeets(r.WriteLevel.Level)
+	switch {
+	case !r.Write && r.SpanStep() == nil:
+		fw.dispatcher.BeginAgain(now, op)
+	case (recovered || r.SpanStep() != nil) && fw.PromptMajority():
+		fw.ops.Timeout(op)
+		fw.ops.Detach(op)
+	}
+}
+
 // forwardToNext forwards an operation to the first live owner that was not asked yet; false when there is none.
 func (fw *forwarder) forwardToNext(now Time, op *inflight.Op) bool {
 	for i, id := range fw.Place.IDs[:fw.Place.Lead] {
@@ -238,6 +259,8 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
 	case r.InRegister() && en.Repeatable():
 		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/Millisecond)
+	case o != nil && o.WantsReceipt() && hasShortLimit(r, en):
+		m.Origin, ms = own, min(ms/2, int64(shortLimit/Millisecond))
 	case r.InRegister() || o != nil && o.WantsReceipt():
 		m.Origin, ms = own, ms/2+int64(r.Slack/Millisecond)
 	}
@@ -246,6 +269,13 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 		m.Limit = min(m.Limit, r.From.Limit)
 	}
 	return Time(ms) * Millisecond
+}
+
+// shortLimit is the time to get a stamp for a small write, while forwards arrive promptly. Its recovery can then begin that early.
+const shortLimit = 60 * Millisecond
+
+func hasShortLimit(r *request.Call, en *local.Env) bool {
+	return r.Recovers && !r.InRegister() && r.Slack == 0 && r.Bytes <= maxFastBytes && en.Opts.Forwards != nil && en.Opts.Forwards.Prompt()
 }
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.

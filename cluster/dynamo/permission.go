@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
 )
 
 // The primary of a partition is its first live and healthy owner, and nodes can disagree on that. So a node runs writes of QUORUM
@@ -21,6 +22,7 @@ import (
 //	a is back, b knows it            a asks b: b finishes the writes under way and gives permission; a goes on
 //	b has hints for a yet            a asks b: "I am the primary", until they are delivered
 //	a is dead                        it cannot be asked: b goes on at once
+//	a's answers are overdue          b asks a, and meanwhile runs its writes as transactions behind a fence: see txn/fence.go
 //
 // This is the mutual exclusion of Ricart and Agrawala (1981). A permission lasts until the node that gave it asks for one in
 // turn (Carvalho and Roucairol, 1983). When two nodes ask each other, the one that is earlier on the preference list goes
@@ -120,15 +122,30 @@ func (pm *permission) contested() *contest {
 	return pm.contest
 }
 
-// asking reports whether this node waits for permissions.
-func (pm *permission) asking() bool { return pm.contest != nil && pm.until != 0 }
+// Asking reports whether this node waits for permissions.
+func (pm *permission) Asking() bool { return pm.contest != nil && pm.until != 0 }
+
+// Lacks reports whether a permission is missing.
+func (pm *permission) Lacks() bool { return len(pm.missing) > 0 }
+
+// Interrupt makes running transactions gather again, and ends their locks over several slots.
+func (pm *permission) Interrupt() {
+	pm.contested().timesBypassed++
+	pm.losses++
+}
+
+// mayGoAround reports whether writes should not wait for the missing permissions, because all their owners are overdue.
+func (pm *permission) mayGoAround() bool {
+	answers := func(m missing) bool { return !pm.Overdue(m.node) }
+	return pm.Lacks() && !pm.Defers() && !slices.ContainsFunc(pm.missing, answers) && pm.PromptMajority() && pm.Opts.AllHave(wire.FeatureLevel8)
+}
 
 // Defers reports whether other owners wait for this node's permission.
 func (pm *permission) Defers() bool { return pm.contest != nil && len(pm.deferred) > 0 }
 
 // silent reports whether an owner has not answered a question yet.
 func (pm *permission) silent(id object.NodeID) bool {
-	return pm.asking() && slices.ContainsFunc(pm.missing, func(m missing) bool { return m.node == id })
+	return pm.Asking() && slices.ContainsFunc(pm.missing, func(m missing) bool { return m.node == id })
 }
 
 // Bypasses returns contest.timesBypassed.
@@ -199,7 +216,7 @@ func (pm *permission) ringChanged(before *local.Placement) {
 	switch {
 	case pm.Place.Since > before.Ring.Epoch():
 		pm.until = 0 // the operations that wait for the open questions begin again
-	case pm.asking() && len(pm.missing) == 0:
+	case pm.Asking() && len(pm.missing) == 0:
 		pm.take()
 	}
 }
@@ -234,7 +251,7 @@ func (pm *permission) send(to object.NodeID, question uint64, flags byte, budget
 
 // wake sets the timer for the open questions.
 func (pm *permission) wake() {
-	if pm.asking() {
+	if pm.Asking() {
 		pm.Agenda.Wake(min(pm.again, pm.until))
 	}
 }
@@ -242,7 +259,7 @@ func (pm *permission) wake() {
 // tick repeats questions that are not answered, and in the end bypasses the owners that do not answer.
 func (pm *permission) tick(now Time) {
 	switch {
-	case !pm.asking():
+	case !pm.Asking():
 	case pm.until <= now && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.BusyUntil(m.node) > now }):
 		pm.until = now + askAgainAfter // the question may be waiting behind a large step
 		if pm.again <= now {
@@ -269,10 +286,10 @@ func (pm *permission) receive(now Time, from object.NodeID, m *wire.Ask) {
 		pm.timesBypassed++ // what this node has gathered may be older than what the other has written
 		pm.losePermission(from)
 		pm.answer(from, &m.Header, permissionGiven)
-	case pm.IsPrimary() && !pm.Host.Alive(from) && pm.Place.Precedes(from),
+	case pm.IsPrimary() && (!pm.Host.Alive(from) || pm.Sickness(from) == sickness.Late) && pm.Place.Precedes(from),
 		m.Epoch == uint64(pm.Place.Ring.Epoch()) && pm.keepsLead(from):
 		pm.answer(from, &m.Header, permissionRefused)
-	case pm.asking() && pm.Place.Precedes(from) && pm.ops.Drained():
+	case pm.Asking() && pm.Place.Precedes(from) && pm.ops.Drained():
 		pm.answer(from, &m.Header, permissionGiven)
 		pm.losePermission(from)
 		pm.askPermissions(now)
@@ -288,14 +305,14 @@ func (pm *permission) receive(now Time, from object.NodeID, m *wire.Ask) {
 // keepsLead reports whether this node goes on as the primary in place of one that is back, and has yet to get what it has missed: a pop there would
 // begin with elements that are long gone.
 func (pm *permission) keepsLead(from object.NodeID) bool {
-	return !pm.hints.Empty() && pm.Place.Leads() && !pm.asking() && len(pm.missing) == 0 && pm.Place.Precedes(from) && pm.hints.KeepsFor(from) &&
+	return !pm.hints.Empty() && pm.Place.Leads() && !pm.Asking() && len(pm.missing) == 0 && pm.Place.Precedes(from) && pm.hints.KeepsFor(from) &&
 		!pm.Sick(pm.Opts.ID) && !(local.Reserve{Env: pm.Env}).Relieves(pm.Opts.ID)
 }
 
 // answerDeferred gives permission to the owners that wait for it, once this node's writes have ended. It reports whether
 // operations that wait here are to begin again.
 func (pm *permission) answerDeferred() bool {
-	if !pm.Defers() || pm.asking() || len(pm.Agenda.Works) > 0 || !pm.ops.Drained() {
+	if !pm.Defers() || pm.Asking() || len(pm.Agenda.Works) > 0 || !pm.ops.Drained() {
 		return false
 	}
 	for _, d := range pm.deferred {
@@ -339,8 +356,11 @@ func (pm *permission) receiveAnswer(now Time, from object.NodeID, m *wire.Answer
 // needNoMore is for an owner that has given permission, or is bypassed.
 func (pm *permission) needNoMore(from object.NodeID) {
 	pm.missing = slices.DeleteFunc(pm.missing, func(m missing) bool { return m.node == from })
-	if pm.asking() && len(pm.missing) == 0 {
+	switch {
+	case !pm.Lacks():
 		pm.take()
+	case pm.mayGoAround():
+		pm.wakeWaiting()
 	}
 }
 
@@ -352,6 +372,9 @@ func (pm *permission) take() {
 
 // wakeWaiting lets the operations begin again that have waited for the decision which node runs them.
 func (pm *permission) wakeWaiting() {
+	if pm.txns.Fences() {
+		pm.txns.Kick() // the fence may end
+	}
 	pm.ops.ForEach(local.Work{Kind: local.WorkPermission}, func(op *inflight.Op) bool { return op.Phase == inflight.AwaitingPermission })
 }
 

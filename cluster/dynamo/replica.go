@@ -213,6 +213,10 @@ func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.Wri
 	if m.Commit != nil {
 		rp.voter.Applied(m.Stamp, m.Commit)
 	}
+	if rp.voter.Withholds(from, m) {
+		reply.Status = wire.StatusLocked
+		return nil // a restamp could bring the write back over a transaction that has seen it
+	}
 	if m.Guarded && rp.voter.Hides(from, &m.Header, reads.Keys) {
 		reply.Status = wire.StatusLocked
 	}

@@ -211,13 +211,23 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 	p.dispatch.coord.Syncs.PeerDown(node)
 	p.rounds.PeerDown(node)
 	p.voter.PeerDown(now)
-	if p.permission.asking() {
+	if p.permission.Asking() {
 		p.permission.askPermissions(now) // there may be a link to the node all the same
 	}
 	if p.dispatch.txns.exist() {
 		p.dispatch.txns.PeerDown(now, node)
 	}
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkDead, Node: node}, nil)
+	p.doWork(now)
+}
+
+// Overdue says that Options.Overdue has turned true for a node.
+func (p *Partition) Overdue(now Time, node object.NodeID) {
+	p.beginStep()
+	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkOverdue, Node: node}, nil)
+	if p.permission.mayGoAround() {
+		p.permission.wakeWaiting()
+	}
 	p.doWork(now)
 }
 
@@ -237,7 +247,7 @@ func (p *Partition) StoodStill() {
 func (p *Partition) TakeOver(now Time) {
 	p.beginStep()
 	pm := &p.permission
-	if pm.asking() || !p.en.IsPrimary() || !slices.ContainsFunc(pm.missing, func(m missing) bool { return p.en.Sick(m.node) }) {
+	if pm.Asking() || !p.en.IsPrimary() || !slices.ContainsFunc(pm.missing, func(m missing) bool { return p.en.Sick(m.node) }) {
 		return
 	}
 	pm.beginAsking(now)

@@ -173,7 +173,8 @@ func (a *actor) start() error {
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
-		Sickness:    func(id object.NodeID) sickness.State { return a.s.nodes[id-1].sickness },
+		Sickness:    a.sicknessOf,
+		Overdue:     func(id object.NodeID) bool { return a.sicknessOf(id) == sickness.Late },
 		KeepReceipt: a.receipts.Keep, Receipts: a.receipts, Disks: storyDisks{a}, HintPacer: &a.pacer,
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil
@@ -610,4 +611,12 @@ func isCalled(name, what string) bool {
 
 func matches(rules []rule, l letter) bool {
 	return slices.ContainsFunc(rules, func(r rule) bool { return r.matches(l.from.s, l) })
+}
+
+// sicknessOf returns the state of a node as a sees it. A late node does not know that it is late.
+func (a *actor) sicknessOf(id object.NodeID) sickness.State {
+	if s := a.s.nodes[id-1].sickness; s != sickness.Late || id != a.id {
+		return s
+	}
+	return sickness.Healthy
 }

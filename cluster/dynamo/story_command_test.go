@@ -43,6 +43,7 @@ import (
 //	failed b                    like full, but b cannot say that the batches are not on its disk
 //	throttled b, unthrottled b  b may deliver no hints, or all; one-batch b: it may deliver one batch
 //	sick b, recovering b, healthy b   the state that b announces; takeover a: a asks sick owners for their permission
+//	late b                      all other nodes find b's answers overdue, until healthy b
 //	short b                     b has only its reserve left, until room b
 //	damage b                    the register of b, which has crashed, cannot be read any more
 //	damaged b, intact b         expects that b has yet to fetch its register, or has it
@@ -174,6 +175,13 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		return a.onRegister(word)
 	case "sick", "recovering", "healthy":
 		a.sickness = map[string]sickness.State{"sick": sickness.DiskFull, "recovering": sickness.CatchingUp}[word]
+	case "late":
+		a.sickness = sickness.Late
+		for _, other := range s.nodes {
+			if other != a && other.p != nil {
+				s.step(other, "finds "+a.name+" overdue", func(p *Partition) { p.Overdue(s.now, a.id) })
+			}
+		}
 	case "takeover":
 		s.step(a, "takes over", func(p *Partition) { p.TakeOver(s.now) })
 	case "bad", "good":

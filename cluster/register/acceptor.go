@@ -22,6 +22,8 @@ type Acceptor struct {
 	open  openSet
 	floor object.HLC // see Missed
 	since object.HLC // see KnownTo
+
+	fenced bool // see Fenced
 }
 
 // entryState is what an owner knows about an entry of its version.
@@ -52,6 +54,9 @@ func (a *Acceptor) Entries() []*wire.Entry { return a.entries }
 
 // Linear reports whether the register has ever held a LINEAR entry.
 func (a *Acceptor) Linear() bool { return a.linear }
+
+// Fenced reports whether the version came with wire.Accept.Fenced. A restart ends the fence.
+func (a *Acceptor) Fenced() bool { return a.fenced }
 
 // Promise returns the body of the reply to a Prepare.
 func (a *Acceptor) Promise() *wire.Promise {
@@ -95,6 +100,7 @@ func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (*wire.Accepted, Change) 
 		}
 		a.promised = m.Version.Ballot
 		c = a.replace(b, m.Version, entries, m.HLC)
+		a.fenced = m.Fenced
 		c.Sync = c.Sync || m.Sync || order > 0
 	}
 	return &wire.Accepted{Promised: a.promised, Number: a.version.Number}, c

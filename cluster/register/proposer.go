@@ -32,6 +32,10 @@ type Proposer struct {
 	begun, ended uint64 // rounds, the Prepare among them
 	wanted       bool   // somebody waits for the next round
 	changed      bool   // proposals differs from sent
+
+	fences      bool   // the next version is fenced
+	fencedSince uint64 // the number from which all versions up to the latest are fenced; 0: the latest is not
+	fenced      uint64 // a bit for each owner that has acknowledged such a version since Fence
 }
 
 // State is how far an entry is.
@@ -191,6 +195,11 @@ func (p *Proposer) Begin() {
 	}
 	p.issued++
 	p.number = p.issued
+	if !p.fences {
+		p.fencedSince = 0
+	} else if p.fencedSince == 0 {
+		p.fencedSince = p.number
+	}
 	clear(p.sent)
 	p.sent, p.sentBytes = append(p.sent[:0], p.proposals...), p.bytes
 	p.changed, p.sync, p.linear = false, p.number == 1, false
@@ -205,7 +214,7 @@ func (p *Proposer) Begin() {
 
 // Accept returns the body of the latest round's message to an owner.
 func (p *Proposer) Accept(owner int) *wire.Accept {
-	m := &wire.Accept{Version: wire.RegisterVersion{Ballot: p.ballot, Number: p.number}, Sync: p.sync}
+	m := &wire.Accept{Version: wire.RegisterVersion{Ballot: p.ballot, Number: p.number}, Sync: p.sync, Fenced: p.fencedSince != 0}
 	for i, e := range p.sent {
 		if p.holds[owner] >= e.since {
 			m.Kept = append(slices.Grow(m.Kept, len(p.sent)-i), e.Stamp)
@@ -217,7 +226,22 @@ func (p *Proposer) Accept(owner int) *wire.Accept {
 }
 
 // Holds records the number of a version that an owner has acknowledged, in any round. With 0 the owner gets all entries again.
-func (p *Proposer) Holds(owner int, number uint64) { p.holds[owner] = number }
+func (p *Proposer) Holds(owner int, number uint64) {
+	p.holds[owner] = number
+	if p.fences && p.fencedSince != 0 && number >= p.fencedSince {
+		p.fenced |= 1 << owner
+	}
+}
+
+// Fence sets whether the next versions are fenced: see wire.Accept.Fenced. A change asks for a round.
+func (p *Proposer) Fence(on bool) {
+	if on != p.fences {
+		p.fences, p.fenced, p.changed, p.wanted = on, 0, true, true
+	}
+}
+
+// Fenced reports whether an owner has acknowledged the present fence.
+func (p *Proposer) Fenced(owner int) bool { return p.fenced>>owner&1 != 0 }
 
 // AwaitsDecision reports whether an owner holds the latest version, and that version must stay because an entry is Undecided.
 func (p *Proposer) AwaitsDecision(owner int) bool {

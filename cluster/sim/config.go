@@ -58,6 +58,8 @@ type Config struct {
 	Tier bool
 	// Clocks makes wall clocks wrong by seconds to days, and lets the nodes agree on the time.
 	Clocks bool
+	// Late lets nodes judge their peers late, at random.
+	Late bool
 	// Feed turns the change feed on.
 	Feed bool
 	// Upgrade has no effect.
@@ -95,6 +97,9 @@ func (c Config) String() string {
 	}
 	if c.Clocks {
 		text += " -clocks"
+	}
+	if c.Late {
+		text += " -late"
 	}
 	if c.Feed {
 		text += " -feed"

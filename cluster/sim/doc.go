@@ -29,7 +29,7 @@
 // fail.
 //
 // About half of the stable runs are handovers: the primaries change all the time, though nothing is lost, because nodes are held down by
-// others that hear them, are sick, or because the ring changes by plan. The operations on a key must have the results of a single Redis there
+// others that hear them, are sick or judged late, or because the ring changes by plan. The operations on a key must have the results of a single Redis there
 // too.
 //
 // # Features
@@ -54,6 +54,7 @@
 //	losses     nodes are lost for good, or are removed while they only seem dead
 //	labels     an operator changes racks and datacenters
 //	sick       nodes announce a full disk, a slow disk or a starved processor
+//	late       nodes judge their peers late, at random. Some of these peers pause briefly
 //	streaks    calm sequences of transactions over several slots, which use multi-steps and end in an ambush
 //	duels, lazy, power, disks, tier, clocks, recovery   see their sections
 //	staged     one recipe changes the ring whenever the ring is at rest: laggard, outdate, halfway, shrink, strand or linger

@@ -146,6 +146,7 @@ func (w *world) awaitStorm() {
 	w.storm = true
 	w.scheduleFaults(^p.early)
 	sickNodes{w, p.rng("sick nodes")}.schedule()
+	latePeers{w, p.rng("late peers")}.schedule()
 	w.disks.start()
 	w.tier.start()
 	w.clocks.start()

@@ -42,6 +42,7 @@ const (
 	featureClocks
 	featurePipelines
 	featureFeed
+	featureLate
 	featureCount
 )
 
@@ -76,6 +77,7 @@ var features = [featureCount]struct {
 	featureChanges: {name: "changes", share: 0.25, mildest: ProfileStable, fault: 1 << faultChanges},
 	featureLabels:  {name: "labels", share: 0.08, mildest: ProfileStable, fault: 1 << faultChanges},
 	featureSick:    {name: "sick", share: 0.25, mildest: ProfileStable, fault: 1 << faultSick},
+	featureLate:    {name: "late", share: 0.25, mildest: ProfileStable, fault: 1 << faultSick},
 
 	featureLosses: {name: "losses", share: 0.12, mildest: ProfileChaos, fault: 1 << faultChanges, implies: 1 << featureChanges},
 	featureDuels:  {name: "duels", share: 0.3, mildest: ProfileChaos, fault: 1 << faultDuel},
@@ -123,7 +125,7 @@ func (s featureSet) String() string {
 func (c Config) forced() featureSet {
 	return featureSet(b2u(c.Spans)<<featureSpans | b2u(c.Mixed)<<featureMixed | b2u(c.Recovery)<<featureRecovery |
 		b2u(c.Power)<<featurePower | b2u(c.Disks)<<featureDisks | b2u(c.Tier)<<featureTier | b2u(c.Clocks)<<featureClocks |
-		b2u(c.Feed)<<featureFeed)
+		b2u(c.Feed)<<featureFeed | b2u(c.Late)<<featureLate)
 }
 
 // drawFeatures draws the profile and the features. A feature that the config forces can make the drawn profile harsher.

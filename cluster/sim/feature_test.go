@@ -22,6 +22,7 @@ func effectOf(f feature, t *Totals) uint64 {
 		featureDisks: min(t.effects[refetched], t.effects[reserved]), featureTier: t.effects[failedReads],
 		featureRecovery: min(t.Faults[faultDuel], t.once), featureStaged: t.PartitionsMoved, featureBury: min(t.Faults[faultBury], c.RoundsForgot),
 		featureHandBack: t.effects[handBacks], featureRollBack: t.effects[oldDisks], featureParticipants: t.effects[purgesOfParticipants],
+		featureLate:   t.effects[judgedLate],
 		featureClocks: min(t.effects[erasEntered], t.effects[leadsChecked]), featurePipelines: t.effects[sharedSpans],
 		featureFeed: *t.ofCheck(checkFed),
 	}[f]

@@ -6,7 +6,7 @@ import "github.com/rondokv/rondo/cluster/quorum"
 // each from another moment on and for another time, nodes are sick, or the ring changes by plan. The operations on a key must still have
 // the results of a single Redis.
 func (p *plan) drawHandovers(r rng, c Config) {
-	if p.handovers = (r.chance(0.4) || p.has(featureSick)) && p.profile == ProfileStable; !p.handovers {
+	if p.handovers = (r.chance(0.4) || p.has(featureSick) || p.has(featureLate)) && p.profile == ProfileStable; !p.handovers {
 		return
 	}
 	p.faults = [faultKinds]faultPlan{}
@@ -38,7 +38,8 @@ func (w *world) hold(held *node, lasts Time, r rng) {
 		if n == held || r.chance(0.1) {
 			continue
 		}
-		w.after(begins, n, func() { n.suspect(held, w.now+ends) })
+		until := w.now + begins + ends // a pause of the node delays both events
+		w.after(begins, n, func() { n.suspect(held, until) })
 		w.after(begins+ends, n, func() {
 			if n.until[held.index] <= w.now {
 				n.view(held, true)

@@ -42,7 +42,7 @@ func (rs *multiReads) run(c *call) (agreed bool) {
 	r := &multiRead{call: c}
 	r.Read = multiread.Start(n.time(), rs, multiread.Options{
 		Self: n.id, Inc: n.inc, Ring: w.ringOf(n.target), Number: uint64(rec.id), Keys: keys, Level: c.ReadLevel.Level, Timeout: rec.timeout,
-		SlotOf: layout.Slot, Sick: n.sickness.sick,
+		SlotOf: layout.Slot, Sick: n.sick,
 	})
 	rs.reads = append(rs.reads, r)
 	rs.tick(uint64(rec.id))

@@ -41,7 +41,7 @@ func (t *task) Ring() *ring.Ring {
 // Healthy implements span.Courier.
 func (t *task) Healthy(id object.NodeID) bool {
 	n := t.node
-	return (id == n.id || n.Alive(id)) && !n.sickness.sick(id)
+	return (id == n.id || n.Alive(id)) && !n.sick(id)
 }
 
 // Send implements span.Courier.

@@ -30,6 +30,8 @@ type node struct {
 	inc      object.Incarnation
 	saved    saved
 	sickness sickView
+	promptAt Time // see forwards
+	lateness map[object.NodeID]lateness
 
 	place   ring.Node
 	present bool // it has been started once
@@ -121,7 +123,7 @@ func newNode(w *world, index int, m ring.Node) *node {
 		n.rate = Time(n.random.IntN(2*r+1) - r)
 	}
 	n.detector.init(n)
-	n.sickness = sickView{}
+	n.sickness, n.lateness = sickView{}, map[object.NodeID]lateness{}
 	n.guard.n, n.multiReads.n = n, n
 	n.spans.random = w.plan.rng("coordinator", index)
 	return n

@@ -126,6 +126,7 @@ type plan struct {
 	faults    [faultKinds]faultPlan
 	early     FaultSet // the recipes among the faults that begin before the storm
 	sickness  faultPlan
+	lateness  faultPlan
 }
 
 // drawPlanOf draws the plain run first. Then each feature adds its keys and faults, and sets the times and sizes that it needs.

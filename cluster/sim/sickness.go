@@ -9,12 +9,31 @@ import (
 // sickView is a node's view of the states that the nodes have announced.
 type sickView map[object.NodeID]sickness.State
 
-func (v sickView) of(id object.NodeID) sickness.State { return v[id] }
-func (v sickView) sick(id object.NodeID) bool         { return v[id].Sick() }
+// lateness says until when a node takes a peer for overdue, and for late.
+type lateness struct{ overdue, late Time }
+
+func (n *node) sicknessOf(id object.NodeID) sickness.State {
+	if s := n.sickness[id]; s.Sick() || n.lateness[id].late <= n.w.now {
+		return s
+	}
+	return sickness.Late
+}
+
+func (n *node) sick(id object.NodeID) bool    { return n.sicknessOf(id).Sick() }
+func (n *node) overdue(id object.NodeID) bool { return n.w.now < n.lateness[id].overdue }
+
+// forwards implements dynamo.Options.Forwards.
+type forwards struct{ n *node }
+
+func (f forwards) Prompt() bool { return f.n.promptAt <= f.n.w.now }
+func (f forwards) Expired()     { f.n.promptAt = f.n.w.now + second }
 
 func (p *plan) drawSickness(r rng) {
 	if p.has(featureSick) {
 		p.sickness = faultPlan{every: r.log(100*millisecond, 2*second), lasts: r.log(50*millisecond, 3*second)}
+	}
+	if p.has(featureLate) {
+		p.lateness = faultPlan{every: r.log(20*millisecond, second), lasts: r.log(5*millisecond, 700*millisecond)}
 	}
 }
 
@@ -90,5 +109,51 @@ func (s sickNodes) announce(observer, n *node, state sickness.State) {
 func (s sickNodes) cure() {
 	for _, n := range s.w.nodes {
 		clear(n.sickness)
+		clear(n.lateness)
+	}
+}
+
+// latePeers lets some nodes judge a peer late, each at its own time. Often the peer is not slow at all.
+type latePeers struct {
+	w *world
+	r rng
+}
+
+func (l latePeers) schedule() {
+	if every := l.w.plan.lateness.every; every > 0 {
+		l.w.after(l.r.around(every), nil, l.strike)
+	}
+}
+
+func (l latePeers) strike() {
+	w, r := l.w, l.r
+	if w.phase != chaos {
+		return
+	}
+	peer, lasts, share := w.nodes[r.IntN(len(w.nodes))], r.around(w.plan.lateness.lasts), oneOf(r, 0.3, 0.7, 1)
+	w.trace.line(w.now, peer.index, onFault, [3]uint64{uint64(faultSick), uint64(sickness.Late), uint64(lasts)}, func() string { return "late" })
+	if r.chance(0.3) && peer.pausedUntil <= w.now {
+		peer.pause(min(lasts, longestHiccup))
+	}
+	for _, observer := range w.nodes {
+		if observer != peer && r.chance(share) {
+			w.after(r.around(10*millisecond), observer, func() { l.judge(observer, peer, lasts) })
+		}
+	}
+	l.schedule()
+}
+
+// longestHiccup is a pause that neither the node nor the failure detectors of its peers notice.
+const longestHiccup = 150 * millisecond
+
+func (l latePeers) judge(observer, peer *node, lasts Time) {
+	w := l.w
+	if w.phase != chaos || observer.pausedUntil > w.now {
+		return
+	}
+	w.totals.effects[judgedLate]++
+	observer.lateness[peer.id] = lateness{overdue: w.now + lasts, late: w.now + lasts + l.r.around(lasts)}
+	for p := range observer.parts {
+		observer.step(p, func(part *dynamo.Partition) { part.Overdue(observer.time(), peer.id) })
 	}
 }

@@ -99,6 +99,7 @@ const (
 	fastAnswers
 	repeatedEvents
 	excusedEvents
+	judgedLate
 	effects
 )
 
@@ -107,7 +108,7 @@ var effectNames = [effects]string{
 	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun", "eras entered", "leads checked",
 	"shared stages over several slots",
 	"answers of the fast path",
-	"repeated events", "events lost with a majority of outboxes",
+	"repeated events", "events lost with a majority of outboxes", "peers judged late",
 }
 
 type verbTotals = struct {

@@ -103,6 +103,7 @@
 //	  status    plus 128 if dissents follow
 //	  dissent   index of the key n | empty u8 | witness bytes
 //	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? | receipt ? | commit ? | n rows | record ?
+//	  reason    plus 128 if it relies on the permission to write
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
 //	            64 it adds no data, 128 previous follows
 //	  commit    linear u8 | n receipts
@@ -132,7 +133,7 @@
 //	  entry     stamp | last hlc u64 | slot u16 | span ? | commit | n keys, each db u8 and name bytes | n rows | record ?
 //	  span      id stamp | prepared u8 | home slot u16 | until hlc u64 | n slots, each u16. Bit 15 of the entry's slot announces it
 //	  record    see Record. Bit 14 of the slot of a Write or an entry announces it
-//	Accept      flags u8 (1 sync, 2 decisive) | version | n stamps | n entries | if decisive: n (asker u64 | id u64 | bytes)
+//	Accept      flags u8 (1 sync, 2 decisive, 4 fenced) | version | n stamps | n entries | if decisive: n (asker u64 | id u64 | bytes)
 //	Accepted    status u8 | ballot | number u64 (highest bit: stored)
 //	Remind      reserved u8, 0
 //	MultiRead   guarded u8 | n slots, each: slot u16 | flags u8 (1 states, 2 elements) | n keys, each db u8 and name bytes

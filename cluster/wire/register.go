@@ -56,6 +56,8 @@ type Accept struct {
 	// Decisive says that the leader's vote is durable, and is a majority together with the receiver's vote.
 	Decisive bool
 	Results  []Result // only with Decisive
+	// Fenced says that the leader lacks the permission to write, so the owner must count for no plain operation. It needs FeatureLevel8.
+	Fenced bool
 }
 
 // Result is the reply to a Forward of an Accept's receiver. It is valid once the receiver's vote is durable.
@@ -69,6 +71,7 @@ type Result struct {
 const (
 	acceptSync     = 1 << 0
 	acceptDecisive = 1 << 1 // Results follow
+	acceptFenced   = 1 << 2
 )
 
 const resultLen = 2 * 8 // without the body
@@ -170,7 +173,7 @@ func (m *Accept) bodySize() (s sizer) {
 }
 
 func (m *Accept) appendBody(dst []byte) []byte {
-	dst = append(dst, bit(m.Sync, acceptSync)|bit(m.Decisive, acceptDecisive))
+	dst = append(dst, bit(m.Sync, acceptSync)|bit(m.Decisive, acceptDecisive)|bit(m.Fenced, acceptFenced))
 	dst = binary.AppendUvarint(appendVersion(dst, m.Version), uint64(len(m.Kept)))
 	for _, s := range m.Kept {
 		dst = appendStamp(dst, s)
@@ -187,8 +190,8 @@ func (m *Accept) appendBody(dst []byte) []byte {
 }
 
 func decodeAccept(r reader, h Header) (Message, error) {
-	f := r.flags(acceptSync | acceptDecisive)
-	m := &Accept{Header: h, Sync: f&acceptSync != 0, Decisive: f&acceptDecisive != 0, Version: r.version()}
+	f := r.flags(acceptSync | acceptDecisive | acceptFenced)
+	m := &Accept{Header: h, Sync: f&acceptSync != 0, Decisive: f&acceptDecisive != 0, Fenced: f&acceptFenced != 0, Version: r.version()}
 	m.Kept = sliceOf[object.Stamp](r.Count(stampLen, MaxEntries))
 	for i := range m.Kept {
 		m.Kept[i] = r.stamp()

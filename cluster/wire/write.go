@@ -21,6 +21,8 @@ type Write struct {
 	Commit  *Commit  // ReasonClient: the rows are those of the committed entry that Stamp names; else nil
 	Guarded bool     // StatusLocked is wanted as by GuardEntries
 	Frees   bool     // ReasonClient: as Step.Frees
+	// Permitted says that a write which is not Guarded relies on the permission to write, so a fence refuses it. It needs FeatureLevel8.
+	Permitted bool
 	// Previous is the Last of the sender's previous plain write with a Receipt in the partition, or the sender's clock at its start. Only a
 	// plain write with ReasonClient has it, and only if all members have FeatureLevel5; else it is 0.
 	Previous object.HLC
@@ -61,6 +63,8 @@ const (
 	writeGuarded = 1 << 5
 	writeFrees   = 1 << 6
 	writeLinked  = 1 << 7 // Previous follows
+
+	writePermitted = 1 << 7 // in the byte of the reason
 )
 
 func (m *Write) bodySize() (s sizer) {
@@ -84,7 +88,8 @@ func (m *Write) bodySize() (s sizer) {
 
 func (m *Write) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, recordedSlot(m.Slot, m.Record))
-	dst = append(dst, byte(m.Reason), m.Attempt, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
+	dst = append(dst, byte(m.Reason)|bit(m.Permitted, writePermitted), m.Attempt)
+	dst = append(dst, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
 		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees)|
 		bit(m.Previous != 0, writeLinked))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Last))
@@ -126,7 +131,9 @@ func (r *reader) write(one *writeMemory) *Write {
 	slot := r.Uint16()
 	m.Slot = object.Slot(slot &^ slotRecorded)
 	r.Require(m.Slot < object.SlotCount)
-	if m.Reason = Reason(r.Uint8()); m.Reason == 0 || m.Reason >= reasonEnd {
+	reason := r.Uint8()
+	m.Reason, m.Permitted = Reason(reason&^writePermitted), reason&writePermitted != 0
+	if m.Reason == 0 || m.Reason >= reasonEnd {
 		r.Fail(ErrUnknown)
 	}
 	m.Attempt = r.Uint8()

@@ -14,13 +14,16 @@ const (
 	TierUnreachable       // the node cannot read its storage tier, but most peers can read theirs
 
 	MaxState State = 7
+
+	// Late is never announced. A node gives it to a healthy peer whose answers have lately been overdue.
+	Late = MaxState + 1
 )
 
 // Sick reports whether the node is avoided as a primary and by reads. That includes CatchingUp.
 func (s State) Sick() bool { return s != Healthy }
 
-// Impaired reports whether the cause of the sickness lasts.
-func (s State) Impaired() bool { return s != Healthy && s != CatchingUp }
+// Impaired reports whether the node has announced a cause that lasts.
+func (s State) Impaired() bool { return s != Healthy && s != CatchingUp && s != Late }
 
 // String returns the name that logs, metrics and the admin API use.
 func (s State) String() string {

@@ -68,7 +68,7 @@ type Obstacles interface {
 func Lend(r, core *dynamo.Request) {
 	core.Op, core.Slot, core.Write, core.Bytes, core.ReadsLong, core.AvoidsSelf = r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong, r.AvoidsSelf
 	core.ReadLevel, core.WriteLevel, core.Route, core.Atomic, core.Aside = r.ReadLevel, r.WriteLevel, r.Route, r.Atomic, r.Aside
-	core.Deadline, core.FixedDeadline, core.Repeat = r.Deadline, r.FixedDeadline, r.Repeat
+	core.Deadline, core.FixedDeadline, core.Repeat, core.Recovers = r.Deadline, r.FixedDeadline, r.Repeat, r.Recovers
 }
 
 // TakeBack gives r the result of its copy, and the time that the core has granted. REQUIRES: no step of the core changes the copy meanwhile.

@@ -38,9 +38,8 @@ type Machine struct {
 func (m *Machine) Init(r *dynamo.Request, h Host, n *Node, now dynamo.Time) {
 	*m = Machine{req: r, host: h, node: n}
 	r.Finished, r.Err = false, nil
-	if r.Bytes == 0 {
-		r.Bytes = dynamo.NeedsOf(r.Op).Bytes
-	}
+	needs := dynamo.NeedsOf(r.Op)
+	r.Bytes, r.Recovers = cmp.Or(r.Bytes, needs.Bytes), r.Deadline == 0 && needs.Recovery != nil
 	r.ReadLevel.Level, r.WriteLevel.Level = cmp.Or(r.ReadLevel.Level, quorum.Quorum), cmp.Or(r.WriteLevel.Level, quorum.Quorum)
 	if r.Deadline == 0 {
 		m.latest, m.epoch = math.MaxInt64, n.Ring().Epoch()

@@ -61,6 +61,8 @@ type View struct {
 	Ring    func() *ring.Ring
 	// Alive is the failure detector, and is true for the node itself. Linked reports whether the link to a node works.
 	Alive, Linked func(object.NodeID) bool
+	// Overdue is dynamo.Options.Overdue, and may be nil.
+	Overdue func(object.NodeID) bool
 }
 
 const (

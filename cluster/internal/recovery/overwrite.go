@@ -165,7 +165,7 @@ type evidence struct {
 	moved    bool // other nodes may have been replicas since the run was forwarded
 }
 
-// collect asks all replicas, again and again while a replica that seems alive does not answer. It waits even if it has the receipt, because
+// collect asks all replicas, again and again while a replica that seems alive and is not overdue does not answer. It waits even if it has the receipt, because
 // a repeat would be forwarded to a silent primary and get lost too. complete is false if time is up.
 func (m *Machine) collect(a dynamo.Attempt) (_ evidence, complete bool) {
 	for {
@@ -173,7 +173,7 @@ func (m *Machine) collect(a dynamo.Attempt) (_ evidence, complete bool) {
 		p := current.PartitionOf(ring.Slot(m.call.Slot))
 		s, silent := evidence{replicas: current.PreferenceList(p), moved: current.Since(p) > m.call.Epoch || len(current.Moving(p)) > 0}, false
 		for _, id := range s.replicas { // a silent primary comes first, which saves the other questions
-			if !m.mayAnswer(id) {
+			if !m.mayAnswer(id) || m.view.Overdue != nil && m.view.Overdue(object.NodeID(id)) {
 				continue
 			}
 			got, answered := m.ask(id, p, a)

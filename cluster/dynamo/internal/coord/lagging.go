@@ -53,6 +53,16 @@ func (co *Coordinator) hedge(now timing.Time, op *inflight.Op) {
 	co.askRest(op)
 }
 
+// HedgeFor asks the replicas that were left out, if a gather waits for a node whose answers are overdue. That needs no budget, since
+// later reads avoid the node.
+func (co *Coordinator) HedgeFor(op *inflight.Op, late object.NodeID) {
+	g := &op.Gather
+	if i := op.Index(late); i >= 0 && (g.Asked &^ g.Answered).Has(i) && g.HedgeAt != 0 && g.Many == 0 {
+		co.Stats.Speculations++
+		co.askRest(op)
+	}
+}
+
 // While a partition is copied, a read asks its new owners as well: what it shows must be on a majority of them when reads move
 // there. A new owner that has not begun to copy needs no rows. It will copy from a majority of the old owners, and one of those
 // holds what the read shows, if a majority held it before the copy began. Otherwise the row can be missed. a, b and c are old

@@ -103,6 +103,7 @@ func (co *Coordinator) Send(now timing.Time, op *inflight.Op, m *wire.Write, ski
 func completeWrite(op *inflight.Op, now timing.Time, en *local.Env, m *wire.Write) {
 	guard, _ := op.Role.Guard(op)
 	m.Receipt, m.Guarded = op.Req.Receipt(), op.Blind && guard != wire.GuardNone
+	m.Permitted = !m.Guarded && en.Place.NeedsPermission(op.Req) && en.Opts.AllHave(wire.FeatureLevel8)
 	m.Frees = !op.Req.Exec.AddsData()
 	en.NoteOwnWrite(m)
 	if op.Blind || en.Single {

@@ -26,6 +26,7 @@ type WorkKind uint8
 const (
 	WorkOwnRows      WorkKind = iota + 1 // own rows have become durable: they count
 	WorkDead                             // a node was found dead
+	WorkOverdue                          // the answers of a node are overdue
 	WorkTick                             // the time has come for something
 	WorkReplay                           // hints may be delivered
 	WorkSwitch                           // there is another ring

@@ -222,7 +222,10 @@ func (en *Env) KeepsSiblings(key object.KeyRef) bool {
 	return en.Opts.KeepsSiblings != nil && en.Opts.KeepsSiblings(key.Name)
 }
 
-// Sickness returns the state that a node has announced.
+// Overdue is Options.Overdue, or false without that option.
+func (en *Env) Overdue(id object.NodeID) bool { return en.Opts.Overdue != nil && en.Opts.Overdue(id) }
+
+// Sickness is Options.Sickness, or Healthy without that option.
 func (en *Env) Sickness(id object.NodeID) sickness.State {
 	if en.Opts.Sickness == nil {
 		return sickness.Healthy
@@ -278,6 +281,13 @@ func (en *Env) PrimaryIndex() int { return en.Preferred(func(int) bool { return 
 // HealthyMajority reports whether the register can do without the sick owners.
 func (en *Env) HealthyMajority() bool {
 	return Majority(en.Place.Replicas, func(i int) bool { return en.Healthy(en.Place.IDs[i]) })
+}
+
+// PromptMajority reports whether the register can do without the owners that are overdue.
+func (en *Env) PromptMajority() bool {
+	return Majority(en.Place.Replicas, func(i int) bool {
+		return i == en.Place.Self || en.Host.Alive(en.Place.IDs[i]) && !en.Overdue(en.Place.IDs[i])
+	})
 }
 
 // Majority reports whether some owners are a majority of both lists. nodes are the owners, and may be followed by fallbacks.

@@ -107,8 +107,12 @@ type Options struct {
 	HeldDown func(object.NodeID) bool
 	// CutOff reports whether most of the cluster cannot reach a live node of this datacenter, which may be this node; nil: none is cut off.
 	CutOff func(object.NodeID) bool
-	// Sickness returns the state that a node has announced; nil: all are healthy.
+	// Sickness returns the state that a node has announced, or sickness.Late; nil: all are healthy.
 	Sickness func(object.NodeID) sickness.State
+	// Overdue reports whether a node is silent at present, while other nodes answer. It may be wrong at any time. nil: none is.
+	Overdue func(object.NodeID) bool
+	// Forwards is nil if a forwarded write always gets half of its timeout to begin.
+	Forwards Forwards
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, timing.Work)
 	// AuditChanged is called within a step that may change a settled AuditStatus. It may be nil.
@@ -277,4 +281,12 @@ func setDefault[T int | uint8 | timing.Time](limit *T, value T) {
 	if *limit <= 0 {
 		*limit = value
 	}
+}
+
+// Forwards knows whether the forwarded writes of a node reach their primaries promptly. No method may block.
+type Forwards interface {
+	// Prompt is false for a while after Expired.
+	Prompt() bool
+	// Expired reports that a primary has refused a write because its limit had passed.
+	Expired()
 }

@@ -31,6 +31,8 @@ type Request struct {
 	// ReadLevel and WriteLevel are what the operation needs. Of an operation that writes, ReadLevel is for what it
 	// looks at first.
 	ReadLevel, WriteLevel quorum.Choice
+	// Recovers says that the driver sends a transaction again after a TimeoutError, so the core need not wait for a late primary.
+	Recovers bool
 	// FixedDeadline keeps the Deadline from moving.
 	FixedDeadline bool
 	// Deadline moves back when the operation is large, or waits for a node that is busy with a large one.
@@ -61,7 +63,7 @@ func (r *Request) Reset() {
 	r.CloseSnapshot()
 	// from is set only in those that the core makes for peers, which nobody uses again.
 	r.Op, r.Err, r.Repeat, r.Route, r.Atomic, r.Aside, r.AvoidsSelf = nil, nil, nil, route.Route{}, false, false, false
-	r.Slot, r.Write, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, 0, quorum.Choice{}, quorum.Choice{}
+	r.Slot, r.Write, r.Recovers, r.Deadline, r.ReadLevel, r.WriteLevel = 0, false, false, 0, quorum.Choice{}, quorum.Choice{}
 	r.Finished, r.Seq, r.ReadsLong, r.FixedDeadline, r.Bytes, r.call.BusyWait = false, 0, false, false, 0, 0
 }
 

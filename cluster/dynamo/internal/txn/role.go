@@ -55,6 +55,7 @@ func (tx *Transactions) gather(now timing.Time, op *inflight.Op) error {
 	if err := tx.co.RequireGather(op, level); err != nil {
 		return err
 	}
+	tx.gatherBehindFence(op)
 	if err := tx.unreadable(op); err != nil {
 		return err
 	}

@@ -44,6 +44,7 @@ type Transactions struct {
 
 	recovered uint64 // see Partition.Recovered
 
+	fences  bool // see fence.go
 	kicked  bool // a step is on the agenda
 	recover bool // an owner holds old entries, so a ballot is wanted even without an operation
 }
@@ -63,6 +64,11 @@ type Permission interface {
 	Defers() bool
 	// Undisputed reports whether this node has the permission to write, and no other owner waits for it.
 	Undisputed() bool
+	// Lacks reports whether a permission is missing, and Asking whether this node awaits answers.
+	Lacks() bool
+	Asking() bool
+	// Interrupt makes Bypasses and LossCount grow.
+	Interrupt()
 }
 
 // New returns the role without a ballot, and makes it the Locker of ops.
@@ -95,6 +101,7 @@ func (tx *Transactions) Step(now timing.Time) {
 	}
 	tx.queue.BeginPass(tx.stays)
 	tx.waits.check(now)
+	tx.updateFence()
 	if invariants.Enabled {
 		tx.lender.assertLocks(l.proposer)
 	}
@@ -116,7 +123,7 @@ func (tx *Transactions) Step(now timing.Time) {
 		return
 	}
 	switch {
-	case !l.leads():
+	case !l.leads(), tx.awaitsFence():
 	case tx.lender.adopts(now), tx.lender.sendsDue(now):
 		tx.Kick()
 	default:

@@ -210,9 +210,9 @@ func (v *Voter) Applied(name object.Stamp, c *wire.Commit) {
 	}
 }
 
-// Locked reports whether one of the keys is in an open entry.
+// Locked reports whether one of the keys is in an open entry, or behind a fence.
 func (v *Voter) Locked(keys []object.KeyRef) bool {
-	return len(v.Entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return len(v.acceptor.Locks(k)) > 0 })
+	return v.Fenced() || len(v.Entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return len(v.acceptor.Locks(k)) > 0 })
 }
 
 // LockedByOwn reports whether one of the keys is in an open entry that this incarnation has made.
@@ -249,7 +249,7 @@ func (v *Voter) Refuses(from object.NodeID, m *wire.Read, keys []object.KeyRef) 
 	case m.Guard == wire.GuardBallot:
 		return v.acceptor.Promised().Compare(m.Ballot) > 0
 	}
-	return m.Guard == wire.GuardLeases && v.acceptor.Linear() || v.Hides(from, &m.Header, keys)
+	return v.Fenced() || m.Guard == wire.GuardLeases && v.acceptor.Linear() || v.Hides(from, &m.Header, keys)
 }
 
 // HoldsUpTo reports whether the register has an entry with a stamp up to a reading.
@@ -275,8 +275,13 @@ func (v *Voter) needReminder() *reminder {
 	return v.reminder
 }
 
+// awaitsLeader reports whether the register has something that only a later version ends.
+func (v *Voter) awaitsLeader() bool { return len(v.Entries()) > 0 || v.Fenced() }
+
 // remindAt returns when the primary is reminded of the entries.
-func (v *Voter) remindAt() timing.Time { return v.needReminder().due(v.allApplied() && !v.Paused()) }
+func (v *Voter) remindAt() timing.Time {
+	return v.needReminder().due(v.allApplied() && !v.Paused() && !v.Fenced())
+}
 
 // Hurry reminds the primary at once of entries that only wait to be dropped.
 func (v *Voter) Hurry(now timing.Time) {
@@ -305,7 +310,7 @@ func (v *Voter) Wake() {
 	}
 	if v.Unsettled() {
 		v.en.Agenda.Wake(v.settleAt)
-	} else if len(v.Entries()) > 0 {
+	} else if v.awaitsLeader() {
 		v.en.Agenda.Wake(v.remindAt())
 	}
 }
@@ -320,7 +325,7 @@ func (v *Voter) Tick(now timing.Time) (own bool) {
 		en.Agenda.Add(local.Work{Kind: local.WorkSettle})
 		return false
 	}
-	if len(v.Entries()) == 0 || now < v.remindAt() {
+	if !v.awaitsLeader() || now < v.remindAt() {
 		return false
 	}
 	v.reminder.sent(now, v.patience())
@@ -508,5 +513,5 @@ func (v *Voter) Idle() (floor object.HLC, idle bool) {
 	if v.acceptor == nil {
 		return 0, !v.IsLost()
 	}
-	return v.acceptor.Floor(), !v.IsLost() && !v.acceptor.LocksAny()
+	return v.acceptor.Floor(), !v.IsLost() && !v.acceptor.LocksAny() && !v.Fenced()
 }
