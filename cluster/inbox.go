@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/busy"
+	"github.com/rondokv/rondo/cluster/internal/lateness"
 	"github.com/rondokv/rondo/cluster/internal/multislot"
 	"github.com/rondokv/rondo/cluster/internal/overload"
 	"github.com/rondokv/rondo/cluster/internal/readahead"
@@ -35,6 +36,7 @@ type Inbox struct {
 	log           *slog.Logger
 	ticker        *ticker.Ticker
 	busy          *busy.Tracker
+	lateness      *lateness.Detector // may be nil
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
 	keepReceipt   func(*wire.Write)
@@ -89,6 +91,10 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 // detach is that of peer.Handler. If it is nil, no step is detached.
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	in.hearing.note(from)
+	if in.lateness != nil {
+		in.lateness.Receiving(from, ms)
+		defer in.lateness.Received(from)
+	}
 	in.keepReceipts(ms)
 	d, ok := in.idle.Get().(*delivery)
 	if !ok {

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/busy"
 	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/internal/keycount"
+	"github.com/rondokv/rondo/cluster/internal/lateness"
 	"github.com/rondokv/rondo/cluster/internal/multislot"
 	"github.com/rondokv/rondo/cluster/internal/operation"
 	"github.com/rondokv/rondo/cluster/internal/overload"
@@ -64,6 +65,7 @@ type Node struct {
 	elements      *elementcache.Cache
 	long          *longReads
 	hedger        hedger
+	lateness      *lateness.Detector // may be nil
 	receipts      receipts
 
 	// The parts that run operations on several slots:
@@ -180,22 +182,23 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.warmer = newWarmer(n, o)
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: n.warmer}
+	n.pubsub = pubsub.New(pubsub.Options{
+		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
+		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
+	})
+	n.watchLateness(o)
 	n.replica = newSlotReplica(ctx, n, o.Sizes)
 	n.multiReads, n.courier = multislot.NewReader(n.replica.Replicas, &n.hedger, o.HasRoom), multislot.NewCourier(n.replica.Replicas)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, o.Sizes.Walks)}
 	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, outbox: n.outbox, log: n.log}
-	n.pubsub = pubsub.New(pubsub.Options{
-		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
-		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
-	})
 }
 
 // openInbox connects the inbox to the parts that receive messages.
 func (n *Node) openInbox(o *Options) {
 	n.inbox = Inbox{
 		view: n.view, log: n.log, ticker: n.ticker, busy: n.busy, prefetcher: &n.prefetcher, commitWaiters: n.commitWaiters,
-		keepReceipt: n.receipts.log.Keep, running: &n.done, cold: readahead.NewPool(n.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
+		lateness: n.lateness, keepReceipt: n.receipts.log.Keep, running: &n.done, cold: readahead.NewPool(n.warmer, o.Sizes.ReadAheads, &n.done, n.inbox.receiveWarmed),
 		router: router{
 			view: n.view, overload: n.overload, partitions: n.partitions, asks: n.asks, busy: n.busy, pubsub: n.pubsub, keeper: o.Keeper,
 			replica: n.replica, multiReads: n.multiReads, courier: n.courier,
@@ -264,9 +267,12 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	}
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.sweeper.Levels.WeakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
-	opts.Bundles, opts.CommonLevel, opts.CutOff = o.Bundles, n.view.CommonLevel, o.CutOff
+	opts.Bundles, opts.CommonLevel, opts.CutOff, opts.Overdue = o.Bundles, n.view.CommonLevel, o.CutOff, n.view.Overdue
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
 	opts.Skim, opts.Outbox = hints, o.Outbox
+	if n.lateness != nil {
+		opts.Forwards = n.lateness
+	}
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
@@ -338,6 +344,9 @@ func (n *Node) runTicks(ctx context.Context) {
 	n.ticker.Run(ctx, func(now dynamo.Time) {
 		n.busy.Tick(now)
 		n.inbox.tick(now)
+		if n.lateness != nil {
+			n.lateness.Tick(now)
+		}
 		returned := n.drifts.takeReturned(now)
 		if returned {
 			n.done.Go(n.resumeDeliveries)

@@ -28,6 +28,11 @@ func (n *Node) AnyWriteStall() bool { return n.busy.AnyStall() }
 // WriteStallAt is AnyWriteStall for the replicas of one slot. It does not block.
 func (n *Node) WriteStallAt(slot object.Slot) bool { return n.busy.StallAt(slot) }
 
+// Remote reports whether an operation at a level may have to wait for another datacenter, or for a sick or late replica. It does not block.
+func (n *Node) Remote(slot object.Slot, level Level) bool {
+	return n.overload.Remote(slot, level.Level)
+}
+
 // Patience decides how long calls wait for full queues. A call for which Start has set ErrOverloaded runs again only in Finish, so finish
 // it before you start a call that must not overtake it.
 type Patience interface {

@@ -114,6 +114,9 @@ func (p *partition) sendLocked(e dynamo.Envelope) {
 func (n *Node) PeerDown(id object.NodeID) {
 	n.asks.PeerDown(id) // before the partitions, of which one may be in a long step
 	n.pubsub.Down(id)
+	if n.lateness != nil {
+		n.lateness.Down(id)
+	}
 	n.partitions.everyLocked(func(p *partition) {
 		if p.core.Busy() {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { p.core.Unreachable(now, id) }))

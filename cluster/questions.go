@@ -30,6 +30,7 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 	n.asks.Handle(ask.Reachable, func(from object.NodeID, _ []byte) ([]byte, error) {
 		return []byte{byte(one(n.view.Reachable(from)))}, nil
 	})
+	n.asks.HandleInline(ask.Probe, func(from object.NodeID, h wire.Header, _ []byte) { n.asks.Reply(from, h, wire.StatusOK, nil) })
 	n.slotMaps = n.asks.Circular(ask.SlotMaps)
 	n.receipts = newReceipts(n.id, n.clock, n.asks, n.timeout, o.Sizes)
 	n.asks.HandleInline(ask.Receipt, n.receipts.answer)

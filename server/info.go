@@ -37,7 +37,7 @@ func (s *Server) infoSources() info.Sources {
 		Node: o.Node, Keys: o.Keys, Topology: o.Topology, Replication: asFields(o.ReplicationInfo),
 		Store: info.Store{Figures: asFields(o.EngineInfo), OffHeapBytes: o.OutsideMemory, Writable: o.Writable},
 		Conns: s.conns, Clients: &s.sessions, Hub: s.hub, Tracker: s.tracker, Scripts: o.Scripts,
-		Totals: &s.totals, Levels: &s.levels, Admission: s.gate.Stats, ClientMemory: s.clientMemory.Usage,
+		Totals: &s.totals, Levels: &s.levels, Admission: s.gateStats, ClientMemory: s.clientMemory.Usage,
 	}
 	if o.Config != nil {
 		src.Config = asFields(o.Config.Items)

@@ -42,7 +42,7 @@ func (o Observer) Load() Load {
 
 // Backlog returns how many connections wait for admission, and how long the oldest waiting command has waited.
 func (o Observer) Backlog() (clients int, wait time.Duration) {
-	s := o.srv.gate.Stats()
+	s := o.srv.gateStats()
 	return s.Waiting, s.Wait
 }
 

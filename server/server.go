@@ -63,7 +63,8 @@ type Server struct {
 	levels       counter.Levels
 	executors    *executor.Shared
 	gate         *admission.Gate
-	exports      atomic.Int32 // that are under way
+	remoteGate   *admission.Gate // see executor.Options
+	exports      atomic.Int32    // that are under way
 	pause        pauseGate
 	slowlog      stats.Slowlog
 	latency      stats.LatencyMonitor
@@ -127,7 +128,7 @@ func New(o Options) (*Server, error) {
 	s.connectPushes()
 	s.openGate()
 	s.executors = executor.NewShared(executor.Options{
-		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate, Expirer: o.Node.Expirer(),
+		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate, RemoteGate: s.remoteGate, Remote: s.remote(), Expirer: o.Node.Expirer(),
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
 		StoodStill: o.Node.StoodStill, Spanner: o.Spanner.forExecutors(), Tracker: s.tracker,
 	})
@@ -149,20 +150,33 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// stallReporter is a Node that knows the write stalls of all members.
-type stallReporter interface{ WriteStallAt(object.Slot) bool }
+// delayReporter is a Node that knows which members are stalled, late or far away.
+type delayReporter interface {
+	WriteStallAt(object.Slot) bool
+	Lateness() uint64
+	Remote(object.Slot, cluster.Level) bool
+}
 
-var _ stallReporter = (*cluster.Node)(nil)
+var _ delayReporter = (*cluster.Node)(nil)
+
+func (s *Server) remote() func(object.Slot, cluster.Level) bool {
+	if n, ok := s.node.(delayReporter); ok {
+		return n.Remote
+	}
+	return nil
+}
+
+func (s *Server) gateStats() admission.Stats { return s.gate.Stats().Plus(s.remoteGate.Stats()) }
 
 func (s *Server) openGate() {
 	o := admission.Options{
 		Timeout: cmp.Or(s.opt.OperationTimeout, cluster.DefaultTimeout), MaxBytes: s.opt.WaitingBytes,
 		Now: func() time.Duration { return time.Duration(s.nanos()) }, RoundTrip: s.opt.RoundTrip,
 	}
-	if n, ok := s.node.(stallReporter); ok {
-		o.Stalled = n.WriteStallAt
+	if n, ok := s.node.(delayReporter); ok {
+		o.Stalled, o.Lateness = n.WriteStallAt, n.Lateness
 	}
-	s.gate = admission.New(o)
+	s.gate, s.remoteGate = admission.New(o), admission.New(o)
 }
 
 // connectPushes makes the parts that send pushes, and registers them with the node.

@@ -102,6 +102,8 @@ const (
 	DelayDeletes Question = nested | 82
 	// ExpiryDelay: ns u32, how long clients must wait for each expiry that they set. It gets no answer.
 	ExpiryDelay Question = nested | 83
+	// Probe: -> nothing, at once. An older node answers it too.
+	Probe Question = nested | 84
 	// Clock: the asking node's vote -> the asked node's vote. A vote is wall ms u64 | present ms u64 | era u8 | confirmed u8.
 	Clock Question = nested | 90
 	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit

@@ -19,6 +19,14 @@ func (m *Membership) Crowded(to object.NodeID) bool {
 	return links != nil && links.Crowded(to)
 }
 
+// Distance is cluster.Options.Distance.
+func (m *Membership) Distance(to object.NodeID) time.Duration {
+	if links := m.links.Load(); links != nil {
+		return links.Distance(to)
+	}
+	return 0
+}
+
 // TakesLong implements cluster.Links.
 func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration) bool {
 	links := m.links.Load()

@@ -119,6 +119,17 @@ func (l *Links) Busy(id object.NodeID) bool {
 	return k.up && k.busyAt != 0 && l.now()-k.busyAt < busyFor
 }
 
+// Distance returns LinkStats.LeastLatency of a peer. It never blocks on the network.
+func (l *Links) Distance(id object.NodeID) time.Duration {
+	k := (*l.links.Load())[id]
+	if k == nil {
+		return 0
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.leastLatency
+}
+
 // pingLocked sends a ping, and stops waiting for the answer to the previous one.
 func (k *link) pingLocked(now time.Duration) {
 	k.ping = ping{n: k.ping.n + 1, at: now, open: true}

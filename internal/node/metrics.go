@@ -257,6 +257,7 @@ func coreFigures(n *cluster.Node, s cluster.Stats) []figure {
 		figureOf("write_backs", "Answers that waited until a quorum held what they show.", s.WriteBacks),
 		figureOf("speculations", "Reads that asked more replicas because one was late.", s.Speculations),
 		figureOf("speculations_over_budget", "Reads that did not, for the budget was spent.", s.OverBudget),
+		figureOf("late_peers", "Times that the answers of a peer were overdue, so that this node went around it.", n.Lateness()),
 		figureOf("read_repairs", "Stale replicas that were sent rows.", s.Repairs),
 		figureOf("conflicts", "Concurrent writes that a merge let go of.", s.Conflicts),
 		figureOf("hints_stored", "Rows taken to keep for other nodes.", s.HintsStored),

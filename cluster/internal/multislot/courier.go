@@ -37,8 +37,8 @@ type sentSteps struct {
 }
 
 const (
-	// lookAgainAfter is how often a call that waits for a peer checks that the peer is still reachable.
-	lookAgainAfter = 25 * dynamo.Millisecond
+	// lookAgainAfter is how often a call that waits for a peer checks that the peer is neither down nor overdue.
+	lookAgainAfter = 10 * dynamo.Millisecond
 	// Drops get a message of their own after maxDropWait, or when so many wait for one node.
 	maxDropWait, maxWaitingDrops = 20 * time.Millisecond, 256
 )
@@ -141,7 +141,7 @@ func (c *Courier) Await(call *span.MultiCall) {
 
 func (c *Courier) awaitReply(from object.NodeID, sent *sentSteps) {
 	v := c.View
-	for now := v.Time(); now < sent.deadline && v.Reachable(from); now = v.Time() {
+	for now := v.Time(); now < sent.deadline && v.Awaited(from); now = v.Time() {
 		if replied := sent.replied.Wait(min(sent.deadline, now+lookAgainAfter), v.Time); replied {
 			return
 		}

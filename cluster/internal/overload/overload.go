@@ -133,3 +133,23 @@ func (g *Guard) isExpired(h *wire.Header, present object.HLC) bool {
 	g.expired.Add(1)
 	return true
 }
+
+// Remote reports whether an operation may have to wait for another datacenter, or for a sick or late replica.
+func (g *Guard) Remote(slot object.Slot, level quorum.Level) bool {
+	counted, healthy, sick := 0, 0, false
+	for _, m := range g.view.Ring().Lookup(ring.Slot(slot)) {
+		id := object.NodeID(m)
+		switch far := !g.view.Near(id); {
+		case far && level.Local():
+			continue
+		case far:
+			return true
+		case g.view.Sick(id):
+			sick = true
+		default:
+			healthy++
+		}
+		counted++
+	}
+	return sick && healthy < needed(level, counted)
+}

@@ -31,6 +31,8 @@ type Options struct {
 	CutOff func(object.NodeID) bool
 	// Sickness is dynamo.Options.Sickness.
 	Sickness func(object.NodeID) sickness.State
+	// Overdue is dynamo.Options.Overdue, and may be nil.
+	Overdue func(object.NodeID) bool
 	// CommonLevel gives the view its method AllHave.
 	wire.CommonLevel
 }
@@ -192,7 +194,12 @@ func (v *View) HeldDown(id object.NodeID) bool {
 	return v.Held != nil && v.Held(id) && !v.refusedWithin(id, AvoidFor)
 }
 
-// SicknessOf returns the state that a member or this node has announced.
+// Awaited reports whether a reply of a member is worth waiting for.
+func (v *View) Awaited(id object.NodeID) bool {
+	return v.Reachable(id) && (v.Overdue == nil || !v.Overdue(id))
+}
+
+// SicknessOf returns the state that a member or this node has announced, or sickness.Late.
 func (v *View) SicknessOf(id object.NodeID) sickness.State {
 	if v.Sickness == nil {
 		return sickness.Healthy

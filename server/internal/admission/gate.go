@@ -30,6 +30,8 @@ const (
 	bulkBytes = 64 << 10
 	// parkFor is how long tickets stay parked at least, so that other work does not pay for checking them.
 	parkFor = 10 * time.Millisecond
+	// lookAfter is how soon waiting tickets notice a late peer, if no operation begins or ends.
+	lookAfter = 10 * time.Millisecond
 	// generations is in how many steps a ticket ages. A step lasts a quarter of the operation timeout.
 	generations = 3
 )
@@ -58,6 +60,7 @@ type Ticket struct {
 	queue      *queue        // nil: the ticket neither waits nor runs
 	since      time.Duration // when it began to wait, or to run
 	generation int64
+	lateness   uint64 // Gate.lateness when it began to run
 	wasStuck   bool
 	next       *Ticket   // in its queue
 	turn       chan bool // gets the result of a wait
@@ -120,6 +123,7 @@ func (q *queue) places() (n int) {
 type Gate struct {
 	now      func() time.Duration
 	stalled  func(object.Slot) bool
+	verdicts func() uint64
 	maxBytes int64
 	step     time.Duration // of a generation
 
@@ -128,6 +132,7 @@ type Gate struct {
 	limit      limit
 	bytes      int64
 	generation int64
+	lateness   uint64 // Options.Lateness, as last seen
 	lastLeft   time.Duration
 	unparked   time.Duration // when the parked tickets last returned to their queue
 	timer      *time.Timer   // runs while tickets wait, because stuck operations do not call Leave
@@ -147,6 +152,14 @@ type Stats struct {
 	Waited time.Duration
 }
 
+// Plus adds the figures of a second gate. Its limit counts only as far as it is used.
+func (s Stats) Plus(o Stats) Stats {
+	return Stats{
+		Limit: s.Limit + min(o.Limit, o.Running), Running: s.Running + o.Running, Bytes: s.Bytes + o.Bytes, Delay: max(s.Delay, o.Delay),
+		Waiting: s.Waiting + o.Waiting, Wait: max(s.Wait, o.Wait), Waits: s.Waits + o.Waits, Waited: s.Waited + o.Waited,
+	}
+}
+
 // Options are the parameters of New. The functions must not block.
 type Options struct {
 	Timeout  time.Duration // of an operation
@@ -156,6 +169,8 @@ type Options struct {
 	// Stalled reports whether a replica of a slot takes no writes for a moment; nil: never. The delay does not show that, since a quorum
 	// does not wait for the slowest replica.
 	Stalled func(object.Slot) bool
+	// Lateness grows when a peer has become late; nil: never. The running operations may all wait for that peer, so they give up their places.
+	Lateness func() uint64
 	// RoundTrip returns the round trip to the most distant member, without any load; nil: 0.
 	RoundTrip func() time.Duration
 }
@@ -168,7 +183,10 @@ func New(o Options) *Gate {
 	if o.RoundTrip == nil {
 		o.RoundTrip = func() time.Duration { return 0 }
 	}
-	return &Gate{now: o.Now, stalled: o.Stalled, maxBytes: o.MaxBytes, step: o.Timeout / 4, limit: newLimit(o.Timeout, o.RoundTrip)}
+	if o.Lateness == nil {
+		o.Lateness = func() uint64 { return 0 }
+	}
+	return &Gate{now: o.Now, stalled: o.Stalled, verdicts: o.Lateness, maxBytes: o.MaxBytes, step: o.Timeout / 4, limit: newLimit(o.Timeout, o.RoundTrip)}
 }
 
 // Enter waits until work of some cost may begin, and returns how long it has waited. It returns false after MaxWait. Work is admitted while
@@ -240,7 +258,9 @@ func (g *Gate) Leave(t *Ticket, failed bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.limit.use(g.runningLocked())
-	g.limit.observe(now, now-t.since, t.cost.Places, failed)
+	if t.lateness == g.lateness {
+		g.limit.observe(now, now-t.since, t.cost.Places, failed)
+	}
 	g.countLocked(t, -1)
 	t.queue, t.wasStuck, g.lastLeft = nil, now-t.since >= g.limit.stuckAfter, now
 	g.admitLocked(now)
@@ -310,14 +330,14 @@ func (g *Gate) meetsStall(t *Ticket) bool {
 func (g *Gate) Stalled(slots []object.Slot) bool { return slices.ContainsFunc(slots, g.stalled) }
 
 func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
-	t.since, t.generation = now, g.generation
+	t.since, t.generation, t.lateness = now, g.generation, g.lateness
 	g.countLocked(t, 1)
 }
 
 // countLocked adds the cost of a running ticket, or with sign -1 takes it away.
 func (g *Gate) countLocked(t *Ticket, sign int) {
 	g.bytes += int64(sign) * t.cost.Bytes
-	if g.generation-t.generation < generations {
+	if g.generation-t.generation < generations && t.lateness == g.lateness {
 		t.queue.taken[t.generation%generations] += sign * t.cost.Places
 	}
 }
@@ -329,6 +349,12 @@ func (g *Gate) admitLocked(now time.Duration) {
 		g.generation++
 		for i := range g.queues {
 			g.queues[i].taken[g.generation%generations] = 0
+		}
+	}
+	if lateness := g.verdicts(); lateness != g.lateness {
+		g.lateness = lateness
+		for i := range g.queues {
+			clear(g.queues[i].taken[:])
 		}
 	}
 	if g.queues[parked].first != nil && now-g.unparked >= parkFor {
@@ -367,9 +393,9 @@ func (g *Gate) armLocked() {
 	switch {
 	case g.ticking:
 	case g.timer == nil:
-		g.timer = time.AfterFunc(g.step/2, g.tick)
+		g.timer = time.AfterFunc(min(g.step/2, lookAfter), g.tick)
 	default:
-		g.timer.Reset(g.step / 2)
+		g.timer.Reset(min(g.step/2, lookAfter))
 	}
 	g.ticking = true
 }

@@ -242,3 +242,27 @@ func TestBytesOrderAndRefusal(t *testing.T) {
 		}
 	})
 }
+
+func TestLatePeerFreesAllPlaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var verdicts atomic.Uint64
+		began := time.Now()
+		g := New(Options{Timeout: timeout, MaxBytes: 1 << 20, Now: func() time.Duration { return time.Since(began) }, Lateness: verdicts.Load})
+		stuck := make([]Ticket, firstPlaces)
+		for i := range stuck {
+			g.Enter(&stuck[i], CostOf(1, 0), nil)
+		}
+		time.AfterFunc(25*ms, func() { verdicts.Add(1) })
+		var next Ticket
+		if waited, _ := g.Enter(&next, CostOf(1, 0), nil); waited < 25*ms || waited > 25*ms+lookAfter {
+			t.Errorf("the next command has waited for %v", waited)
+		}
+		time.Sleep(200 * ms)
+		for i := range stuck {
+			g.Leave(&stuck[i], false)
+		}
+		if s := g.Stats(); s.Running != 1 || s.Limit != firstPlaces {
+			t.Errorf("the commands for the late peer have left %+v", s)
+		}
+	})
+}

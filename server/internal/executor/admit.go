@@ -16,7 +16,7 @@ const staleAfter = time.Second
 
 // pass is an executor's way through the gate of a cluster's node. The steps that are started and not finished are a round, and share one ticket.
 type pass struct {
-	gate   *admission.Gate
+	gate   *admission.Gate // of the present round
 	ticket admission.Ticket
 	round  admission.Cost
 
@@ -82,7 +82,7 @@ func (x *Executor) bypassesStall(t *Step, op command.Op, slot object.Slot) bool 
 }
 
 // admit waits until a step may start. After an error it must not start.
-func (x *Executor) admit(t *Step, op command.Op, slot object.Slot) error {
+func (x *Executor) admit(t *Step, op command.Op, slot object.Slot, d decision) error {
 	p := &x.pass
 	switch {
 	case x.Topology.Standalone(): // its steps take effect when they start, and have no deadline
@@ -94,6 +94,11 @@ func (x *Executor) admit(t *Step, op command.Op, slot object.Slot) error {
 	case p.admitted || p.ticket.Held() || len(x.calls) > 0:
 		p.admitted = true
 		return nil
+	}
+	if o := &x.shared.opt; o.Remote != nil {
+		if p.gate = o.Gate; o.Remote(slot, levelOf(d.levels, t.write)) {
+			p.gate = o.RemoteGate
+		}
 	}
 	cost := costOf(t, op)
 	cost.Places = max(cost.Places, min(p.batch, maxPending))

@@ -50,6 +50,9 @@ type Options struct {
 	Tracker *tracking.Tracker
 	// Gate admits the steps of a cluster's node.
 	Gate *admission.Gate
+	// RemoteGate admits the steps for which Remote is true, so that they take no places from other steps. Remote may be nil.
+	RemoteGate *admission.Gate
+	Remote     func(object.Slot, cluster.Level) bool
 	// Expirer may be nil.
 	Expirer Expirer
 	// HasRoom reports whether there is memory for the replies of a split read; nil: always.
@@ -213,7 +216,7 @@ func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision
 		x.shared.opt.Totals.Scattered.Add(1)
 		if x.readsTogether(t, op) {
 			t.call.MultiRead = &cluster.MultiRead{SlotOf: x.shared.slotOf}
-		} else if refusal := x.admit(t, op, slot); refusal == nil {
+		} else if refusal := x.admit(t, op, slot, d); refusal == nil {
 			x.scatter(t, nil)
 			return
 		}
@@ -222,7 +225,7 @@ func (x *Executor) dispatch(t *Step, op command.Op, slot object.Slot, d decision
 	if len(x.pending) > 0 && x.mustWait(at, t) {
 		x.Settle()
 	}
-	refusal := x.admit(t, op, slot)
+	refusal := x.admit(t, op, slot, d)
 	x.fill(t, op, slot, d.levels.For(t.write))
 	if refusal != nil {
 		t.call.Err = refusal

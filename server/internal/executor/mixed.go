@@ -60,7 +60,7 @@ func (s *mixedStage) run() order.Outcome {
 	x := s.tx.x
 	x.sequencer().nextCommand()
 	first := &s.requests[0]
-	refusal := x.admit(first.t, first.op, x.Locate(first.op.Reads().Keys).Slot)
+	refusal := x.admit(first.t, first.op, x.Locate(first.op.Reads().Keys).Slot, first.decision)
 	if refusal != nil {
 		order.Separate(s.steps)
 		return order.Divided

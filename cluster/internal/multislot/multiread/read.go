@@ -326,12 +326,17 @@ func (r *Read) Tick(now dynamo.Time) {
 	switch {
 	case now >= end || slices.ContainsFunc(w.requests, func(q request) bool { return !r.chooser.alive(q.to) }):
 		*w = window{}
-	case !w.widened && (now >= w.began+r.opt.Timeout/4 || r.host.Hedge(1)):
+	case !w.widened && (now >= w.began+r.opt.Timeout/4 || r.awaitsSick() || r.host.Hedge(1)):
 		w.widened = true
 		r.rounds++
 		r.askPeers(func(s *slot) uint64 { return r.chooser.live(s.number) &^ s.first })
 		r.advance(now)
 	}
+}
+
+// awaitsSick reports whether a node that has turned sick has yet to answer. Later reads avoid that node, so a hedge needs no budget.
+func (r *Read) awaitsSick() bool {
+	return r.opt.Sick != nil && slices.ContainsFunc(r.window.requests, func(q request) bool { return r.opt.Sick(q.to) })
 }
 
 // maxViewKeys limits the keys of one evaluation, since a decoded key takes several times the memory of its bytes.

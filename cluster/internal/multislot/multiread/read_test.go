@@ -49,7 +49,7 @@ func newRig(t *testing.T, nodes, keys int) *rig {
 
 func (g *rig) Now() object.HLC             { return g.clock }
 func (g *rig) Alive(id object.NodeID) bool { return !slices.Contains(g.down, id) }
-func (g *rig) Hedge(int) bool          { return !g.noBudget }
+func (g *rig) Hedge(int) bool              { return !g.noBudget }
 
 func (g *rig) Send(to object.NodeID, m wire.Message) bool {
 	g.sent = append(g.sent, dynamo.Envelope{To: to, Message: m})

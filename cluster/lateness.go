@@ -1,0 +1,66 @@
+package cluster
+
+import (
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/lateness"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/sickness"
+)
+
+// watchLateness makes the node's lateness.Detector, and lets the view count late peers as sick. Without Options.Distance and
+// Options.Sickness, no peer is ever late. REQUIRES: no part that sends requests has n.links yet.
+func (n *Node) watchLateness(o *Options) {
+	if o.Distance == nil || o.Sickness == nil {
+		return
+	}
+	d := lateness.New(lateness.Options{
+		NeedTick: func() { n.ticker.Need(0) },
+		// Only the detector looks at the answer, so the question has no id.
+		Probe:     func(to object.NodeID) bool { return n.asks.Send(to, 0, ask.Probe, nil, 0) },
+		Witnesses: func() []object.NodeID { return n.view.ReachableOthers(n.view.Others()) },
+		Distance:  func(id object.NodeID) Time { return Time(o.Distance(id)) },
+		Busy:      func(id object.NodeID) bool { return n.busy.Until(id) > n.Time() },
+		OnOverdue: func(id object.NodeID) { n.done.Go(func() { n.passOver(id) }) },
+	})
+	announced := n.view.Sickness
+	n.view.Sickness = func(id object.NodeID) sickness.State {
+		s := announced(id)
+		if s == sickness.Healthy && d.Late(id) {
+			return sickness.Late
+		}
+		return s
+	}
+	n.lateness, n.links, n.view.Overdue, n.operations.View.Overdue = d, watchedLinks{n.links, d}, d.Overdue, d.Overdue
+}
+
+// watchedLinks tells a lateness.Detector which peers owe replies.
+type watchedLinks struct {
+	Links
+	detector *lateness.Detector
+}
+
+// Send implements Links.
+func (l watchedLinks) Send(to object.NodeID, m wire.Message) bool {
+	l.detector.Sending(to, m)
+	return l.Links.Send(to, m)
+}
+
+// passOver lets the running operations go on without a peer whose answers are overdue.
+func (n *Node) passOver(id object.NodeID) {
+	n.log.Debug("a peer is late", "peer", id)
+	n.partitions.everyLocked(func(p *partition) {
+		if p.core.Busy() {
+			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { p.core.Overdue(now, id) }))
+		}
+	})
+}
+
+// Lateness returns how often this node has found the answers of a peer overdue. It takes no lock.
+func (n *Node) Lateness() uint64 {
+	if n.lateness == nil {
+		return 0
+	}
+	return n.lateness.Verdicts()
+}
