@@ -24,7 +24,7 @@ const (
 	// FeatureLevel7 has narrow eras, the records of the outbox, and tracked keys. It is the level of release 0.7, and the lowest that
 	// gets a link.
 	FeatureLevel7 FeatureLevel = 7
-	// FeatureLevel8 has the additions after release 0.7. A node of this level uses the forms of level 7 from its start.
+	// FeatureLevel8 has the proofs and generations of links, and fences. A node of this level uses the forms of level 7 from its start.
 	FeatureLevel8 FeatureLevel = 8
 	// OwnFeatureLevel is the level of this build.
 	OwnFeatureLevel = FeatureLevel8
