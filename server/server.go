@@ -176,7 +176,9 @@ func (s *Server) openGate() {
 	if n, ok := s.node.(delayReporter); ok {
 		o.Stalled, o.Lateness = n.WriteStallAt, n.Lateness
 	}
-	s.gate, s.remoteGate = admission.New(o), admission.New(o)
+	s.gate = admission.New(o)
+	o.Beside = s.gate
+	s.remoteGate = admission.New(o)
 }
 
 // connectPushes makes the parts that send pushes, and registers them with the node.

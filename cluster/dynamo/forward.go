@@ -133,6 +133,9 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 	if leadsNowhere(m.Status) {
 		fw.txns.EndDetour(from)
 	}
+	if (m.Status == wire.StatusExpired || m.Status == wire.StatusTimeout) && fw.hadShortLimit(op) {
+		fw.Opts.Forwards.Expired()
+	}
 	var err error
 	switch m.Status {
 	case wire.StatusOK:
@@ -152,9 +155,6 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 		if op.Forward.Limit == 0 { // a read has met that node's ceiling, which the next try raises
 			err = ErrClockCeiling
 			break
-		}
-		if fw.Opts.Forwards != nil {
-			fw.Opts.Forwards.Expired()
 		}
 		if op.Delayed && now < op.Deadline() || fw.ops.WaitsForBusy(now, op) {
 			r.Slack = 2 * (now - op.Forward.SentAt)
@@ -225,8 +225,8 @@ func (fw *forwarder) forwardLost(now Time, op *inflight.Op) {
 //
 // Only the first try is withdrawn. Otherwise a transaction that makes each primary late would never end.
 func (fw *forwarder) withdraw(now Time, op *inflight.Op) {
-	r, f := op.Req, &op.Forward
-	repeatable := f.Repeatable && !r.Repeats() || f.Origin.Node != 0 && f.LimitAt-f.SentAt <= shortLimit && !r.InRegister()
+	r := op.Req
+	repeatable := op.Forward.Repeatable && !r.Repeats() || fw.hadShortLimit(op)
 	recovered := repeatable && r.Recovers && fw.Place.NeedsPermission(r) && txn.MajorityMeets(r.WriteLevel.Level)
 	switch {
 	case !r.Write && r.SpanStep() == nil:
@@ -259,7 +259,7 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
 	case r.InRegister() && en.Repeatable():
 		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/Millisecond)
-	case o != nil && o.WantsReceipt() && hasShortLimit(r, en):
+	case o != nil && o.WantsReceipt() && getsShortLimit(r, en):
 		m.Origin, ms = own, min(ms/2, int64(shortLimit/Millisecond))
 	case r.InRegister() || o != nil && o.WantsReceipt():
 		m.Origin, ms = own, ms/2+int64(r.Slack/Millisecond)
@@ -274,8 +274,17 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 // shortLimit is the time to get a stamp for a small write, while forwards arrive promptly. Its recovery can then begin that early.
 const shortLimit = 60 * Millisecond
 
-func hasShortLimit(r *request.Call, en *local.Env) bool {
-	return r.Recovers && !r.InRegister() && r.Slack == 0 && r.Bytes <= maxFastBytes && en.Opts.Forwards != nil && en.Opts.Forwards.Prompt()
+func getsShortLimit(r *request.Call, en *local.Env) bool {
+	if !r.Recovers || r.InRegister() || r.Slack != 0 || r.Bytes > maxFastBytes || en.Opts.Forwards == nil {
+		return false
+	}
+	dc := en.OwnDC()
+	return en.Opts.Forwards.Prompt() && !slices.ContainsFunc(en.Place.Replicas, func(n quorum.Node) bool { return n.DC != dc })
+}
+
+func (fw *forwarder) hadShortLimit(op *inflight.Op) bool {
+	f := &op.Forward
+	return fw.Opts.Forwards != nil && f.Origin.Node != 0 && !op.Req.InRegister() && f.LimitAt-f.SentAt <= shortLimit
 }
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.

@@ -106,7 +106,7 @@ func (pl plain) Execute(now Time, op *inflight.Op) error {
 	ended := pl.coord.EndIfStale(now, op, pl.permission.Bypasses())
 	switch {
 	case ended:
-	case op.Write && pl.meetsTransaction(op):
+	case (op.Write || pl.voter.Fenced()) && pl.meetsTransaction(op):
 		pl.txns.need().Divert(now, op, route.Locked)
 	case !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(pl.Env, op) == wire.GuardEntries:
 		pl.txns.need().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction

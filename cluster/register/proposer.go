@@ -240,6 +240,13 @@ func (p *Proposer) Fence(on bool) {
 	}
 }
 
+// RenewFence lets only the acks of a new version count for the fence. An owner that restarts has lost its fence.
+func (p *Proposer) RenewFence() {
+	if p.fencedSince != 0 {
+		p.fencedSince, p.fenced, p.changed, p.wanted = p.issued+1, 0, true, true
+	}
+}
+
 // Fenced reports whether an owner has acknowledged the present fence.
 func (p *Proposer) Fenced(owner int) bool { return p.fenced>>owner&1 != 0 }
 

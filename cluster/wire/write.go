@@ -21,7 +21,8 @@ type Write struct {
 	Commit  *Commit  // ReasonClient: the rows are those of the committed entry that Stamp names; else nil
 	Guarded bool     // StatusLocked is wanted as by GuardEntries
 	Frees   bool     // ReasonClient: as Step.Frees
-	// Permitted says that a write which is not Guarded relies on the permission to write, so a fence refuses it. It needs FeatureLevel8.
+	// Permitted says that the plain operation relies on the permission to write, so a fence withholds the ack. Guarded implies that.
+	// It needs FeatureLevel8.
 	Permitted bool
 	// Previous is the Last of the sender's previous plain write with a Receipt in the partition, or the sender's clock at its start. Only a
 	// plain write with ReasonClient has it, and only if all members have FeatureLevel5; else it is 0.

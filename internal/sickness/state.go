@@ -28,6 +28,9 @@ func (s State) Impaired() bool { return s != Healthy && s != CatchingUp && s != 
 // String returns the name that logs, metrics and the admin API use.
 func (s State) String() string {
 	names := [...]string{"healthy", "disk-full", "disk-slow", "disk-hanging", "cpu-starved", "catching-up", "tier-unreachable"}
+	if s == Late {
+		return "late"
+	}
 	if int(s) >= len(names) {
 		return "sick" // a state of a later release
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
@@ -125,12 +126,12 @@ type Gate struct {
 	stalled  func(object.Slot) bool
 	verdicts func() uint64
 	maxBytes int64
+	bytes    *atomic.Int64 // of the running operations; shared with Options.Beside
 	step     time.Duration // of a generation
 
 	mu         sync.Mutex
 	queues     [queueCount]queue
 	limit      limit
-	bytes      int64
 	generation int64
 	lateness   uint64 // Options.Lateness, as last seen
 	lastLeft   time.Duration
@@ -152,10 +153,10 @@ type Stats struct {
 	Waited time.Duration
 }
 
-// Plus adds the figures of a second gate. Its limit counts only as far as it is used.
+// Plus adds the figures of a gate beside this one. Its limit counts only as far as it is used.
 func (s Stats) Plus(o Stats) Stats {
 	return Stats{
-		Limit: s.Limit + min(o.Limit, o.Running), Running: s.Running + o.Running, Bytes: s.Bytes + o.Bytes, Delay: max(s.Delay, o.Delay),
+		Limit: s.Limit + min(o.Limit, o.Running), Running: s.Running + o.Running, Bytes: s.Bytes, Delay: max(s.Delay, o.Delay),
 		Waiting: s.Waiting + o.Waiting, Wait: max(s.Wait, o.Wait), Waits: s.Waits + o.Waits, Waited: s.Waited + o.Waited,
 	}
 }
@@ -164,6 +165,8 @@ func (s Stats) Plus(o Stats) Stats {
 type Options struct {
 	Timeout  time.Duration // of an operation
 	MaxBytes int64         // of the arguments of all running operations
+	// Beside is a gate whose bytes count toward MaxBytes too. It may be nil.
+	Beside *Gate
 	// Now reads a monotonic clock.
 	Now func() time.Duration
 	// Stalled reports whether a replica of a slot takes no writes for a moment; nil: never. The delay does not show that, since a quorum
@@ -186,7 +189,11 @@ func New(o Options) *Gate {
 	if o.Lateness == nil {
 		o.Lateness = func() uint64 { return 0 }
 	}
-	return &Gate{now: o.Now, stalled: o.Stalled, verdicts: o.Lateness, maxBytes: o.MaxBytes, step: o.Timeout / 4, limit: newLimit(o.Timeout, o.RoundTrip)}
+	bytes := new(atomic.Int64)
+	if o.Beside != nil {
+		bytes = o.Beside.bytes
+	}
+	return &Gate{bytes: bytes, now: o.Now, stalled: o.Stalled, verdicts: o.Lateness, maxBytes: o.MaxBytes, step: o.Timeout / 4, limit: newLimit(o.Timeout, o.RoundTrip)}
 }
 
 // Enter waits until work of some cost may begin, and returns how long it has waited. It returns false after MaxWait. Work is admitted while
@@ -271,7 +278,7 @@ func (g *Gate) Stats() Stats {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s, now := g.stats, g.now()
-	s.Limit, s.Running, s.Bytes = int(g.limit.places), g.runningLocked(), g.bytes
+	s.Limit, s.Running, s.Bytes = int(g.limit.places), g.runningLocked(), g.bytes.Load()
 	if s.Running > 0 || now-g.lastLeft < g.step {
 		s.Delay = time.Duration(g.limit.delay)
 	}
@@ -315,7 +322,7 @@ func (g *Gate) runningLocked() (n int) {
 
 // hasRoomLocked reports whether a queue may start its next ticket. Each queue can use a quarter of the limit, whatever the other queues have taken.
 func (g *Gate) hasRoomLocked(q *queue) bool {
-	if q != &g.queues[single] && g.bytes >= g.maxBytes || q == &g.queues[parked] {
+	if q != &g.queues[single] && g.bytes.Load() >= g.maxBytes || q == &g.queues[parked] {
 		return false
 	}
 	places := int(g.limit.places)
@@ -336,7 +343,7 @@ func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 
 // countLocked adds the cost of a running ticket, or with sign -1 takes it away.
 func (g *Gate) countLocked(t *Ticket, sign int) {
-	g.bytes += int64(sign) * t.cost.Bytes
+	g.bytes.Add(int64(sign) * t.cost.Bytes)
 	if g.generation-t.generation < generations && t.lateness == g.lateness {
 		t.queue.taken[t.generation%generations] += sign * t.cost.Places
 	}

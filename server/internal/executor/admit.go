@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/route"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/admission"
 )
@@ -96,7 +97,11 @@ func (x *Executor) admit(t *Step, op command.Op, slot object.Slot, d decision) e
 		return nil
 	}
 	if o := &x.shared.opt; o.Remote != nil {
-		if p.gate = o.Gate; o.Remote(slot, levelOf(d.levels, t.write)) {
+		level := levelOf(d.levels, t.write)
+		if level.Level.Local() && (d.Path == route.Register || d.Path == route.TwoPhase) {
+			level.Level = cluster.LevelQuorum // a transaction needs a majority of all replicas
+		}
+		if p.gate = o.Gate; o.Remote(slot, level) {
 			p.gate = o.RemoteGate
 		}
 	}

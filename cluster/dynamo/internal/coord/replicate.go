@@ -32,6 +32,8 @@ func (co *Coordinator) storeAndSend(now timing.Time, op *inflight.Op, reason wir
 	if reason == wire.ReasonClient {
 		completeWrite(op, now, co.Env, m)
 	} else {
+		guard, _ := op.Role.Guard(op)
+		m.Permitted = guard != wire.GuardNone && guard != wire.GuardBallot && co.Opts.AllHave(wire.FeatureLevel8)
 		skip.Stored = holders(op, send)
 	}
 	co.Send(now, op, m, skip)

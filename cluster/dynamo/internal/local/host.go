@@ -287,6 +287,6 @@ func setDefault[T int | uint8 | timing.Time](limit *T, value T) {
 type Forwards interface {
 	// Prompt is false for a while after Expired.
 	Prompt() bool
-	// Expired reports that a primary has refused a write because its limit had passed.
+	// Expired reports that a write with the short limit has failed at its primary.
 	Expired()
 }

@@ -47,7 +47,7 @@ func (tx *Transactions) awaitsFence() bool {
 
 // gatherBehindFence leaves out the owners that could still acknowledge a plain write after their answer.
 func (tx *Transactions) gatherBehindFence(op *inflight.Op) {
-	if !tx.fences || twoDecide(&tx.Place) { // of three owners, the only one without a fence cannot get another ack
+	if !tx.fences {
 		return
 	}
 	for i := range op.Replicas {
@@ -60,7 +60,7 @@ func (tx *Transactions) gatherBehindFence(op *inflight.Op) {
 // Fenced reports whether the latest version has come with a fence.
 func (v *Voter) Fenced() bool { return v.acceptor != nil && v.acceptor.Fenced() }
 
-// Withholds reports whether this node stores a plain write without acknowledging it. The leader's own writes pass its fence, because
+// Withholds reports whether this node stores a plain write or write-back without acknowledging it. The leader's own writes pass its fence, because
 // they can overtake the version that ends the fence.
 func (v *Voter) Withholds(from object.NodeID, m *wire.Write) bool {
 	return (m.Guarded || m.Permitted) && v.Fenced() && !v.acceptor.KnownTo(from, &m.Header)

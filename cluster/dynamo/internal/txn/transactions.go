@@ -221,6 +221,10 @@ func (tx *Transactions) Reminded(by object.NodeID) {
 
 // PeerDown gives up a round that cannot be won any more, and frees the keys that the node has locked.
 func (tx *Transactions) PeerDown(now timing.Time, node object.NodeID) {
+	if p := tx.leader.proposer; p != nil && tx.fences {
+		p.RenewFence()
+		tx.Kick()
+	}
 	if len(tx.lender.all) > 0 {
 		tx.lender.peerDown(now, node)
 		tx.Kick()
