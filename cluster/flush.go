@@ -19,6 +19,8 @@ import (
 const (
 	// flushWindow is how many partitions of a cluster are flushed at once.
 	flushWindow = 64
+	// flushTries limits the tries of one partition's flush.
+	flushTries = 3
 	// From leastDropKeys or leastDropBytes on, a range deletion replaces the purge. After it, all partitions store their tombstones and
 	// their counts again, which costs more than the purge of a few keys.
 	leastDropKeys, leastDropBytes = 256, 1 << 20
@@ -70,22 +72,42 @@ func (n *Node) flushPartitions(t flushTarget, wanted object.DBSet) error {
 	var calls []*Call
 	for i, dbs := range planFlush(n.occupancy.find(), wanted, n.Ring(), t.covers) {
 		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
-			c := &Call{Request: dynamo.Request{
-				Op: op, Slot: slot, Write: true, WriteLevel: t.level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: n.Time() + dynamo.Time(ask.Timeout),
-			}}
-			n.Start(c)
-			calls = append(calls, c)
+			calls = append(calls, n.startFlush(op, slot, t.level, n.Time()+dynamo.Time(ask.Timeout)))
 		}
 		if len(calls) < flushWindow && i < len(n.partitions)-1 {
 			continue
 		}
-		n.Finish(calls)
-		for _, c := range calls {
-			if c.Err != nil {
-				return flushError(c.Err)
-			}
+		if err := n.finishFlushes(calls); err != nil {
+			return flushError(err)
 		}
 		calls = calls[:0]
+	}
+	return nil
+}
+
+func (n *Node) startFlush(op flushOp, slot object.Slot, level Level, deadline dynamo.Time) *Call {
+	c := &Call{Request: dynamo.Request{Op: op, Slot: slot, Write: true, WriteLevel: level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: deadline}}
+	n.Start(c)
+	return c
+}
+
+// finishFlushes waits for the flushes of some partitions. It repeats those that have lost their acks early, as to a fence.
+func (n *Node) finishFlushes(calls []*Call) error {
+	for try := 1; len(calls) > 0; try++ {
+		n.Finish(calls)
+		var unknown []*Call
+		for _, c := range calls {
+			if _, timeout := errors.AsType[*TimeoutError](c.Err); timeout && try < flushTries && n.Time() < c.Deadline {
+				unknown = append(unknown, c)
+			} else if c.Err != nil {
+				return c.Err
+			}
+		}
+		for i, c := range unknown {
+			op, _ := c.Op.(flushOp)
+			unknown[i] = n.startFlush(op, c.Slot, c.WriteLevel, c.Deadline)
+		}
+		calls = unknown
 	}
 	return nil
 }
