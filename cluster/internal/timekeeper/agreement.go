@@ -37,7 +37,8 @@ type Agreement struct {
 	next     time.Duration
 	wallLead int64        // against the monotonic clock, at the last poll
 	refusals uint64       // of the clock, at the last poll
-	era      object.EraID // at the last poll. A node that outgrows a narrow era tells its idle peers
+	era      object.EraID // at the last poll
+	told     object.EraID // at the last poll that all members have answered. A node that outgrows a narrow era tells its idle peers
 }
 
 // NewAgreement returns the agreement of a node that starts. now reads its monotonic clock.
@@ -72,7 +73,7 @@ func (a *Agreement) Due() bool {
 		a.heard = 0
 	}
 	news := stepped || a.open || !t.Confirmed || refusals != a.refusals || t.EraID != a.era
-	agrees := a.clock.AgreeFirmly(t.Wall, t.Present) && a.clock.Agree(t.Read, t.Present+t.Lead)
+	agrees := a.clock.AgreeFirmly(t.Wall, t.Present) && a.clock.Agree(t.Read, t.Present+t.Lead) && t.EraID == a.told
 	if !news && (agrees || a.now() < a.next) {
 		return false
 	}
@@ -83,6 +84,9 @@ func (a *Agreement) Due() bool {
 
 // Decide ends a poll in a cluster of so many members, and steers the clock. It reports whether the present has moved.
 func (a *Agreement) Decide(members int, answers []Answer) (moved bool) {
+	if len(answers) >= members-1 {
+		a.told = a.era
+	}
 	guesses := a.needed && a.now() >= a.guessAt && len(answers) >= a.heard
 	if guesses {
 		a.heard = len(answers)
