@@ -32,7 +32,7 @@ func (n *node) alive(other *node) bool {
 // linked reports whether the link to another node is thought to work. A broken link is noticed when the other node is found dead.
 func (n *node) linked(other *node) bool {
 	w := n.w
-	return n.alive(other) || other != nil && other.up && other.pausedUntil <= w.now &&
+	return n.alive(other) || other != nil && other.up && other.pausedUntil <= max(w.now, other.hiccupUntil) &&
 		(w.phase != chaos || w.link(n, other).cuts == 0 && w.link(other, n).cuts == 0)
 }
 

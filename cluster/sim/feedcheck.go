@@ -209,6 +209,9 @@ func (l *feedLog) checkShown(t touch, shown map[change]bool) {
 	if kind == writeWeak {
 		copies = 1
 	}
+	if kind == writeWeak && w.nodes[rec.node].dropped { // it may have taken the write before it heard of its removal
+		return
+	}
 	if earlier, _ := slices.BinarySearch(w.lostOutboxes, rec.invoked); len(w.lostOutboxes)-earlier >= copies {
 		w.totals.effects[excusedEvents] += b2u(kind != writeWeak && !shown[t.answered()])
 		return

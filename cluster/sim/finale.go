@@ -386,6 +386,10 @@ func (n *node) canonicalOf(key int, k object.KeyState) (rows []byte, digest uint
 	r := &k.Row
 	r.StripLocal()
 	clear := object.MaxOf(k.Database, r.Tombstone) // it covers this replica's rows, even if another replica has purged it
+	if s := r.Siblings; s != nil {
+		live := slices.DeleteFunc(slices.Clone(s.Values), func(v object.Sibling) bool { return !clear.Before(v.Stamp) })
+		r.Siblings = &object.SiblingSet{Context: s.Context, Values: live, Updated: s.Updated}
+	}
 	n.w.keys[key].without(r)
 	if !k.Database.Before(r.Tombstone) {
 		r.Tombstone = object.Stamp{}
@@ -397,10 +401,6 @@ func (n *node) canonicalOf(key int, k object.KeyState) (rows []byte, digest uint
 		r.Value = object.Value{}
 	}
 	r.Totals = slices.DeleteFunc(slices.Clone(r.Totals), func(t object.Total) bool { return !clear.Before(t.Stamp) })
-	if s := r.Siblings; s != nil {
-		live := slices.DeleteFunc(slices.Clone(s.Values), func(v object.Sibling) bool { return !clear.Before(v.Stamp) })
-		r.Siblings = &object.SiblingSet{Context: s.Context, Values: live, Updated: s.Updated}
-	}
 	if !k.Database.IsZero() {
 		rows = fmt.Append(rows, "flushed ", k.Database)
 	}

@@ -63,7 +63,9 @@ type node struct {
 	timers      []Time     // by partition: when Tick is due; 0: not
 	tries       []*coreTry // that the cores have not finished
 	tasks       []*task
+	dropped     bool // its outbox has been given up
 	pausedUntil Time
+	hiccupUntil Time // the end of a pause that is too short to break a link
 	lastPause   Time // when the last pause ended
 	backlog     []event
 	doom        *doom

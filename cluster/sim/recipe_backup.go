@@ -23,6 +23,7 @@ type backup struct {
 	late         *node                    // its copy waits: see straggle
 	beforeLast   func()                   // is called when only that copy is missing
 	copies       int
+	copying      int // the number of records when the first copy was made
 	over         bool
 }
 
@@ -144,6 +145,9 @@ func (b *backup) copy(m *backupMember) bool {
 	if m.node == b.late {
 		return false
 	}
+	if b.copies == 0 {
+		b.copying = len(b.w.records)
+	}
 	if b.copies++; b.late != nil && b.copies == len(b.members)-1 {
 		b.beforeLast()
 	}
@@ -200,16 +204,34 @@ func (b *backup) end(taken bool) {
 	}
 	b.w.totals.Backups++
 	for i := range b.w.plan.register.groups {
-		if rec := b.asRead(&b.w.plan.register.groups[i]); len(rec.commands) > 0 {
-			b.w.backups = append(b.w.backups, rec)
+		for _, keys := range b.cuts(&b.w.plan.register.groups[i]) {
+			if rec := b.asRead(keys); len(rec.commands) > 0 {
+				b.w.backups = append(b.w.backups, rec)
+			}
 		}
 	}
 }
 
-// asRead returns the backup as one read of a group. It leaves out the keys that may expire, since a backup has no time to judge them by.
-func (b *backup) asRead(g *group) *record {
-	rec := &record{client: -1, node: -1, invoked: b.began, finished: b.w.now, outcome: succeeded}
+// cuts splits a group into the keys that the backup shows at one time. Sole replicas are not paused, so a write that begins between two
+// copies can be in the later copy, while the earlier copy lacks the write before it.
+func (b *backup) cuts(g *group) [][]int {
+	w := b.w
+	writes := func(rec *record) bool { return rec.write && w.plan.groupOf(rec.commands[0].key) == g }
+	if w.ring.Replicas() > 1 || !slices.ContainsFunc(w.records[b.copying:], writes) {
+		return [][]int{g.keys}
+	}
+	byOwner := make([][]int, len(w.nodes))
 	for _, key := range g.keys {
+		owner := w.replicasOf(key)[0].index
+		byOwner[owner] = append(byOwner[owner], key)
+	}
+	return byOwner
+}
+
+// asRead returns the backup as one read of some keys. It leaves out the keys that may expire, since a backup has no time to judge them by.
+func (b *backup) asRead(keys []int) *record {
+	rec := &record{client: -1, node: -1, invoked: b.began, finished: b.w.now, outcome: succeeded}
+	for _, key := range keys {
 		if b.w.plan.keys[key].expire {
 			continue
 		}

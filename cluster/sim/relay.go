@@ -178,6 +178,7 @@ func (n *node) checkDrained() {
 
 // dropOutbox is called when a node is removed without having emptied its outbox. No other node gets new copies of its records.
 func (n *node) dropOutbox() {
+	n.dropped = true
 	if n.guard.oldDisk || n.firstRecord() != "" {
 		n.w.lostOutboxes = append(n.w.lostOutboxes, n.w.now)
 	}

@@ -242,7 +242,7 @@ func (k *keyHistory) forget(was, is *object.KeyState) string {
 func (k *keyHistory) without(r *object.KeyRow) {
 	f := &k.forgotten
 	if !f.cleared.Before(r.Tombstone) {
-		r.Tombstone = object.Stamp{}
+		r.Tombstone, r.Seen = object.Stamp{}, slices.DeleteFunc(slices.Clone(r.Seen), func(t object.Total) bool { return !f.cleared.Before(t.Stamp) })
 	}
 	if r.Expiry.At == 0 && !f.expiry.Before(r.Expiry.Stamp) {
 		r.Expiry = object.Expiry{}

@@ -134,6 +134,7 @@ func (l latePeers) strike() {
 	w.trace.line(w.now, peer.index, onFault, [3]uint64{uint64(faultSick), uint64(sickness.Late), uint64(lasts)}, func() string { return "late" })
 	if r.chance(0.3) && peer.pausedUntil <= w.now {
 		peer.pause(min(lasts, longestHiccup))
+		peer.hiccupUntil = peer.pausedUntil
 	}
 	for _, observer := range w.nodes {
 		if observer != peer && r.chance(share) {
