@@ -16,7 +16,7 @@ bench-cluster: build tools-test ## a cluster on this machine
 	$(BENCH) cluster $(ARGS)
 bench-disk: build tools-kvrocks ## data larger than memory, beside Kvrocks
 	$(BENCH) disk $(COMMIT) $(ARGS)
-bench-peers: build tools-peers ## three nodes beside Redis, etcd, MongoDB and Cassandra (25 minutes; ARGS goes to bench/peers)
+bench-peers: build tools-peers ## three nodes beside Redis, etcd, MongoDB and Cassandra (30 minutes; ARGS goes to bench/peers)
 	$(PEERS_BUILD)
 	bin/peers/peers $(COMMIT) $(ARGS)
 bench-report: build tools-test ## write a report to bin/report.md (REPORT=12m)
@@ -51,7 +51,7 @@ page-cluster: build tools-test ## the block on a cluster at QUORUM
 	$(BENCH) cluster --levels QUORUM --keys 150000 --duration 1s --redis-benchmark= $(TO_PAGE)
 page-applications: build tools-test ## the block on application workloads
 	$(BENCH) cluster --workloads all --rounds 3 --duration 700ms --warm-up 100ms $(TO_PAGE)
-page-peers: build tools-peers ## the block on other replicated stores (25 minutes; ARGS goes to bench/peers)
+page-peers: build tools-peers ## the blocks on other replicated stores (30 minutes; ARGS goes to bench/peers)
 	$(PEERS_BUILD)
 	bin/peers/peers $(TO_PAGE)
 page-clients: build tools-test ## the block on a cluster with more and more connections

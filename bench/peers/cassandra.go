@@ -63,7 +63,7 @@ func cassandraSystem(tools string) system {
 		}
 		var store cassandraStore
 		err := c.Await(ctx, func(ctx context.Context) (err error) {
-			store.session, err = connectCassandra(c.Port)
+			store.session, err = connectCassandra(c.Port, rival.Hosts())
 			return err
 		})
 		if err != nil {
@@ -72,7 +72,16 @@ func cassandraSystem(tools string) system {
 		c.OnStop(store.session.Close)
 		return store, c.Await(ctx, store.createTable)
 	}
-	return system{rival.System{Name: "cassandra", Title: "Cassandra", WarmUp: cassandraWarmUp, JIT: true, Start: start}, []string{"java"}}
+	return system{rival.System{Name: "cassandra", Title: "Cassandra", WarmUp: cassandraWarmUp, JIT: true, Start: start, Avoid: cassandraAvoid}, []string{"java"}}
+}
+
+func cassandraAvoid(c *rival.Cluster, host string) (rival.Writer, error) {
+	session, err := connectCassandra(c.Port, rival.HostsExcept(host))
+	if err != nil {
+		return nil, err
+	}
+	c.OnStop(session.Close)
+	return cassandraStore{session}, nil
 }
 
 func spawnCassandra(c *rival.Cluster, node int, jars string) error {
@@ -113,7 +122,7 @@ func javaOptions() []string {
 }
 
 // connectCassandra fails until all nodes listen, because the driver would ignore a late node for a minute.
-func connectCassandra(port int) (*gocql.Session, error) {
+func connectCassandra(port int, hosts []string) (*gocql.Session, error) {
 	for _, addr := range rival.Addrs(port) {
 		conn, err := net.DialTimeout("tcp", addr, time.Second)
 		if err != nil {
@@ -121,7 +130,8 @@ func connectCassandra(port int) (*gocql.Session, error) {
 		}
 		_ = conn.Close()
 	}
-	o := gocql.NewCluster(rival.Hosts()...)
+	o := gocql.NewCluster(hosts...)
+	o.HostFilter = gocql.WhiteListHostFilter(hosts...)
 	o.Port, o.Consistency, o.Logger = port, gocql.Quorum, log.New(io.Discard, "", 0)
 	o.RetryPolicy = &gocql.SimpleRetryPolicy{NumRetries: 2}         // on the other nodes
 	o.PoolConfig.HostSelectionPolicy = gocql.RoundRobinHostPolicy() // every node has every key

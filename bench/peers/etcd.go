@@ -30,19 +30,32 @@ func etcdSystem(tools string) system {
 				return nil, err
 			}
 		}
-		client, err := etcd.New(etcd.Config{Endpoints: rival.Addrs(c.Port), Logger: zap.NewNop()})
+		store, err := connectEtcd(c, rival.Hosts())
 		if err != nil {
 			return nil, err
 		}
-		c.OnStop(func() { _ = client.Close() })
-		store := etcdStore{client}
 		return store, c.Await(ctx, func(ctx context.Context) error {
 			_, err := store.Leader(ctx)
 			return err
 		})
 	}
+	avoid := func(c *rival.Cluster, host string) (rival.Writer, error) {
+		return connectEtcd(c, rival.HostsExcept(host))
+	}
 	// A member holds a request that it has forwarded to a dead leader, so a long timeout would add to the pause.
-	return system{rival.System{Name: "etcd", Title: "etcd", WarmUp: shortWarmUp, KillTimeout: 250 * time.Millisecond, Start: start}, []string{program}}
+	return system{rival.System{Name: "etcd", Title: "etcd", WarmUp: shortWarmUp, KillTimeout: 250 * time.Millisecond, Start: start, Avoid: avoid}, []string{program}}
+}
+
+func connectEtcd(c *rival.Cluster, hosts []string) (etcdStore, error) {
+	config := etcd.Config{Logger: zap.NewNop()}
+	for _, host := range hosts {
+		config.Endpoints = append(config.Endpoints, rival.Addr(host, c.Port))
+	}
+	client, err := etcd.New(config)
+	if err == nil {
+		c.OnStop(func() { _ = client.Close() })
+	}
+	return etcdStore{client}, err
 }
 
 type etcdStore struct{ client *etcd.Client }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -27,6 +28,7 @@ type config struct {
 	rondo, tools           string // absolute, because each server has its own working directory
 	results, page, tempDir string
 	commit                 string
+	failoverOnly           bool
 }
 
 // system adds the programs that a system needs.
@@ -66,13 +68,14 @@ func parseFlags() (c config, err error) {
 	flag.StringVar(&c.commit, "commit", "", "the commit of that rondo, for the page")
 	flag.StringVar(&c.tools, "tools", "bin/peers", `the directory that ".ci/tools peers" has filled`)
 	flag.StringVar(&c.results, "results", "bin/peers/results", "the directory of the saved results")
-	flag.StringVar(&c.page, "page", "", "a Markdown page that gets the tables and the chart")
+	flag.StringVar(&c.page, "page", "", "a Markdown page that gets the tables and the charts")
 	flag.StringVar(&c.tempDir, "temp-dir", os.TempDir(), "the directory for the servers' data")
 	flag.Int64Var(&c.Keys, "keys", c.Keys, "the number of keys")
 	flag.IntVar(&c.Rounds, "rounds", c.Rounds, "the number of rounds")
 	flag.DurationVar(&c.Turn, "turn", c.Turn, "the time of each of a round's four steps")
 	flag.DurationVar(&c.WarmUp, "warm-up", 0, fmt.Sprintf("the longest warm-up (default %s, and %s for Cassandra)", shortWarmUp, cassandraWarmUp))
-	flag.Int64Var(&c.KillWrites, "kill-writes", c.KillWrites, "the number of writes in the kill test")
+	flag.Int64Var(&c.KillWrites, "kill-writes", c.KillWrites, "the number of writes in each failure test")
+	flag.BoolVar(&c.failoverOnly, "failover-only", false, "run and report only the failure tests: kill and freeze")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		return c, fmt.Errorf("unexpected argument %q; choose systems with --systems", flag.Arg(0))
@@ -140,34 +143,66 @@ func (c config) run(ctx context.Context) error {
 	if len(failed) > 0 {
 		return fmt.Errorf("repeat the failed systems with --systems %s; the other results are saved", strings.Join(names(failed), ","))
 	}
-	block, err := c.report()
-	if err != nil {
-		return fmt.Errorf("report the results in %s: %w", c.results, err)
+	var blocks []benchreport.Block
+	for _, p := range c.parts() {
+		block, err := c.report(p)
+		if err != nil {
+			return fmt.Errorf("report the results in %s: %w", c.results, err)
+		}
+		fmt.Print("\n", block.Text)
+		blocks = append(blocks, block)
 	}
-	fmt.Print("\n", block.Text)
 	if c.page == "" {
 		return nil
 	}
-	return page.Write(block)
+	for _, block := range blocks {
+		err = errors.Join(err, page.Write(block))
+	}
+	return err
+}
+
+// part is a measurement with its own saved results and its own block of the page.
+type part struct {
+	suffix  string // of the result's file
+	systems []system
+	measure func(context.Context, rival.System, rival.Options, string, io.Writer) (rival.Result, error)
+	block   func([]rival.Result) (benchreport.Block, error)
+}
+
+func (c config) parts() []part {
+	failovers := part{"-failover.json", c.systems(), rival.MeasureFailovers, benchreport.PeersFailoverBlock}
+	if c.failoverOnly {
+		return []part{failovers}
+	}
+	withCosts := slices.DeleteFunc(c.systems(), func(s system) bool { return s.FailoverOnly })
+	return []part{{"-costs.json", withCosts, rival.Measure, benchreport.PeersBlock}, failovers}
 }
 
 func (c config) measure(ctx context.Context, s system) error {
-	result, err := rival.Measure(ctx, s.System, c.Options, c.tempDir, os.Stderr)
-	if err != nil {
-		return err
+	for _, p := range c.parts() {
+		if !slices.Contains(names(p.systems), s.Name) {
+			continue
+		}
+		result, err := p.measure(ctx, s.System, c.Options, c.tempDir, os.Stderr)
+		if err == nil {
+			err = bench.WriteJSON(c.resultFile(s, p), result)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return bench.WriteJSON(c.resultFile(s), result)
+	return nil
 }
 
-func (c config) resultFile(s system) string { return filepath.Join(c.results, s.Name+".json") }
+func (c config) resultFile(s system, p part) string { return filepath.Join(c.results, s.Name+p.suffix) }
 
-// report reads the saved results.
-func (c config) report() (benchreport.Block, error) {
+// report reads the saved results of a part.
+func (c config) report(p part) (benchreport.Block, error) {
 	var results []rival.Result
-	for _, s := range c.systems() {
-		saved, err := os.ReadFile(c.resultFile(s))
+	for _, s := range p.systems {
+		saved, err := os.ReadFile(c.resultFile(s, p))
 		if errors.Is(err, fs.ErrNotExist) {
-			fmt.Fprintf(os.Stderr, "%s has no saved result, so the tables omit it\n", s.Name)
+			fmt.Fprintf(os.Stderr, "%s has no saved result, so the table omits it\n", s.Name)
 			continue
 		}
 		var r rival.Result
@@ -179,5 +214,5 @@ func (c config) report() (benchreport.Block, error) {
 		}
 		results = append(results, r)
 	}
-	return benchreport.PeersBlock(results)
+	return p.block(results)
 }

@@ -28,7 +28,7 @@ sentinel failover-timeout peers 10000
 // redisSystem is a primary with two replicas and three Sentinels.
 func redisSystem(tools string, wait bool) system {
 	program := filepath.Join(tools, "redis/bin/redis-server")
-	s := rival.System{Name: "redis", Title: "Redis without WAIT", KillOnly: true}
+	s := rival.System{Name: "redis", Title: "Redis without WAIT", FailoverOnly: true}
 	if wait {
 		s = rival.System{Name: "redis-wait", Title: "Redis with WAIT", WarmUp: shortWarmUp}
 	}
@@ -36,6 +36,7 @@ func redisSystem(tools string, wait bool) system {
 		logging.Disable() // go-redis prints a line for each failed dial
 		client := redis.NewFailoverClient(&redis.FailoverOptions{
 			MasterName: sentinelGroup, SentinelAddrs: rival.Addrs(c.SecondPort), PoolSize: rival.Clients, PipelinePoolSize: -1, ContextTimeoutEnabled: true,
+			DialerRetries: dialAttempts,
 		})
 		c.OnStop(func() { _ = client.Close() })
 		store := redisStore{respStore: respStore{client, wait}}

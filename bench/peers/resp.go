@@ -9,6 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// dialAttempts replaces go-redis's default of five dials, 100 ms apart. A cluster client tries a killed node twice, so the default adds 800 ms.
+const dialAttempts = 1
+
 // respStore is the part of a driver that Rondo and Redis share.
 type respStore struct {
 	client redis.UniversalClient

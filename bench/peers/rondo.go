@@ -28,11 +28,19 @@ func rondoSystem(program, commit string) system {
 		// docs/clients.md recommends the timeout and the interval.
 		client := redis.NewClusterClient(&redis.ClusterOptions{
 			Addrs: addrs, PoolSize: rival.Clients, ContextTimeoutEnabled: true, DialTimeout: time.Second, ClusterStateReloadInterval: 10 * time.Second,
+			DialerRetries: dialAttempts,
 		})
 		c.OnStop(func() { _ = client.Close() })
 		return rondoStore{respStore{client: client}, client, commit}, nil
 	}
-	return system{rival.System{Name: "rondo", Title: "Rondo", WarmUp: shortWarmUp, Start: start}, []string{program}}
+	return system{rival.System{Name: "rondo", Title: "Rondo", WarmUp: shortWarmUp, Start: start, Avoid: rondoAvoid}, []string{program}}
+}
+
+// rondoAvoid uses the forwarding port of one healthy node, because a cluster client connects to every node.
+func rondoAvoid(c *rival.Cluster, host string) (rival.Writer, error) {
+	client := redis.NewClient(&redis.Options{Addr: rival.Addr(rival.HostsExcept(host)[0], c.SecondPort), PoolSize: rival.Clients, ContextTimeoutEnabled: true})
+	c.OnStop(func() { _ = client.Close() })
+	return respStore{client: client}, nil
 }
 
 // rondoReady writes through a forwarding port to all replicas of many partitions, so that all links are needed.

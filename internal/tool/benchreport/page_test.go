@@ -43,7 +43,7 @@ func TestManualHasItsBlocks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{string(Commands), "cluster", "workloads 3", string(Clients), "cache", "disk cold", string(NodeDeath), peersName} {
+	for _, name := range []string{string(Commands), "cluster", "workloads 3", string(Clients), "cache", "disk cold", string(NodeDeath), peersName, peersFailoverName} {
 		if before, _, ok := around(string(page), name); !ok || !strings.HasPrefix(string(page), before) {
 			t.Errorf("the manual has no block %q", name)
 		}

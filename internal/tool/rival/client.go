@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	slowAttempt = 10 * time.Second // the timeout of a request outside the kill test
+	slowAttempt = 10 * time.Second // the timeout of a request outside the failure tests
 	retryPause  = 20 * time.Millisecond
 	retryLimit  = time.Minute
 )

@@ -6,7 +6,9 @@
 //  1. It starts the servers, and writes every key once.
 //  2. It sends reads, writes and increments until the servers' CPU time for one operation is steady, or until a limit.
 //  3. In each round it measures the CPU time of reads, writes and increments, and then the latency at a fixed rate.
-//  4. It kills the leader while clients write new keys, and reads every acknowledged write back.
 //
-// Each read checks its value. All servers are killed before Measure returns. Measure needs Linux.
+// MeasureFailovers runs two failure tests. One kills the leader, and the other freezes it, while clients write new keys.
+// Each test then reads every acknowledged write back.
+//
+// Each read checks its value. All servers are killed before either function returns. Both need Linux.
 package rival

@@ -23,7 +23,7 @@ const (
 	Clients   = 48
 	ValueSize = 1000 // bytes
 	PacedRate = 1000 // reads and writes a second, while latency is measured
-	KillRate  = 500  // writes a second in the kill test
+	KillRate  = 500  // writes a second in a failure test
 )
 
 // Options set the length of a measurement. Only results with equal options are comparable.
@@ -32,7 +32,7 @@ type Options struct {
 	Rounds     int           `json:"rounds"`
 	Turn       time.Duration `json:"turn_ns"`              // of each of a round's four steps
 	WarmUp     time.Duration `json:"warm_up_ns,omitempty"` // replaces System.WarmUp, unless it is 0
-	KillWrites int64         `json:"kill_writes"`          // the writes of the kill test
+	KillWrites int64         `json:"kill_writes"`          // the writes of each failure test
 }
 
 // DefaultOptions returns the options of the published figures.
@@ -47,11 +47,11 @@ func (o Options) Validate() error {
 		load.Expect(o.Rounds > 0, "rounds", o.Rounds, "1 or more"),
 		load.Expect(o.Turn > 0, "turn", o.Turn, "a positive time"),
 		load.Expect(o.WarmUp == 0 || o.WarmUp >= time.Second, "warm-up", o.WarmUp, "1s or more"),
-		load.Expect(o.KillWrites >= killShare, "kill-writes", o.KillWrites, fmt.Sprint(killShare, " or more")),
+		load.Expect(o.KillWrites >= faultShare, "kill-writes", o.KillWrites, fmt.Sprint(faultShare, " or more")),
 	)
 }
 
-// Result holds the figures of one system.
+// Result holds the figures of one system, from either Measure or MeasureFailovers.
 type Result struct {
 	Title   string  `json:"title"`
 	Version string  `json:"version"`
@@ -59,10 +59,16 @@ type Result struct {
 	Machine string  `json:"machine"`
 	Options Options `json:"options"`
 
-	WarmUp   time.Duration `json:"warm_up_ns"`
-	Steady   bool          `json:"steady"` // false if the limit ended the warm-up
-	Rounds   []Round       `json:"rounds"` // empty for a system with KillOnly
-	Failover Failover      `json:"failover"`
+	WarmUp time.Duration `json:"warm_up_ns"`
+	Steady bool          `json:"steady"` // false if the limit ended the warm-up
+	Rounds []Round       `json:"rounds"`
+
+	Kill   Failover `json:"kill,omitzero"`
+	Freeze Failover `json:"freeze,omitzero"`
+}
+
+func newResult(s System, o Options) Result {
+	return Result{Title: s.Title, Day: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Options: o}
 }
 
 // Round holds the figures of one round.
@@ -82,12 +88,21 @@ type Step struct {
 	Unsent int64         `json:"unsent"` // operations that were due, but found no free client
 }
 
-// Measure starts a system in a new directory below tempDir, measures it, and stops it. After a failure the directory is kept for its logs.
+// Measure measures the CPU time and the latency of a system.
 func Measure(ctx context.Context, s System, o Options, tempDir string, progress io.Writer) (Result, error) {
-	return bench.InWorkDir(ctx, o, tempDir, func(ctx context.Context, o Options, dir string) (Result, error) {
+	r := newResult(s, o)
+	r.Options.KillWrites = 0 // it does not affect these figures
+	version, err := onCluster(ctx, s, o, tempDir, progress, func(ctx context.Context, m *measurement) error { return m.costs(ctx, s, &r) })
+	r.Version = version
+	return r, err
+}
+
+// onCluster starts a system in a new directory below tempDir, calls run, and stops the system. After a failure the directory is kept for its logs.
+func onCluster(ctx context.Context, s System, o Options, tempDir string, progress io.Writer, run func(context.Context, *measurement) error) (version string, _ error) {
+	return bench.InWorkDir(ctx, o, tempDir, func(ctx context.Context, o Options, dir string) (string, error) {
 		c, err := newCluster(dir)
 		if err != nil {
-			return Result{}, err
+			return "", err
 		}
 		defer c.stop()
 		m := newMeasurement(o, c)
@@ -95,7 +110,16 @@ func Measure(ctx context.Context, s System, o Options, tempDir string, progress 
 		m.logf = func(format string, args ...any) {
 			_, _ = fmt.Fprintf(progress, "%s, %s: %s\n", s.Name, time.Since(began).Round(time.Second), fmt.Sprintf(format, args...))
 		}
-		return m.run(ctx, s)
+		m.logf("starting three nodes")
+		m.store, err = s.Start(ctx, c)
+		if err != nil {
+			return "", err
+		}
+		version, err := m.store.Version(ctx)
+		if err != nil {
+			return "", fmt.Errorf("ask for the version: %w", err)
+		}
+		return version, run(ctx, m)
 	})
 }
 
@@ -110,27 +134,6 @@ type measurement struct {
 func newMeasurement(o Options, c *Cluster) *measurement {
 	shape := load.Options{ValueMin: ValueSize, ValueMax: ValueSize, Compressible: 0.5}
 	return &measurement{Options: o, cluster: c, values: load.NewValues(shape, load.NewPool(shape), nil)}
-}
-
-func (m *measurement) run(ctx context.Context, s System) (r Result, err error) {
-	r = Result{Title: s.Title, Day: time.Now().Format(time.DateOnly), Machine: proc.Machine(), Options: m.Options}
-	m.logf("starting three nodes")
-	m.store, err = s.Start(ctx, m.cluster)
-	if err != nil {
-		return r, err
-	}
-	r.Version, err = m.store.Version(ctx)
-	if err != nil {
-		return r, fmt.Errorf("ask for the version: %w", err)
-	}
-	if !s.KillOnly {
-		err = m.costs(ctx, s, &r)
-		if err != nil {
-			return r, err
-		}
-	}
-	r.Failover, err = m.failover(ctx, KillRate, cmp.Or(s.KillTimeout, time.Second))
-	return r, err
 }
 
 // costs fills in the figures of the warm-up and of the rounds.
@@ -270,10 +273,12 @@ const stampSize = 8
 
 func key(n int64) string { return "user" + strconv.FormatInt(n, 10) }
 
-func (m *measurement) write(ctx context.Context, n int64) error {
+func (m *measurement) write(ctx context.Context, n int64) error { return m.writeTo(ctx, m.store, n) }
+
+func (m *measurement) writeTo(ctx context.Context, driver Writer, n int64) error {
 	value := bytes.Clone(m.values.Of(n))
 	binary.LittleEndian.PutUint64(value, rand.Uint64())
-	return m.store.Set(ctx, key(n), value)
+	return driver.Set(ctx, key(n), value)
 }
 
 func (m *measurement) read(ctx context.Context, n int64) error {

@@ -123,7 +123,7 @@ func TestFailoverKillsTheLeaderAndCountsLostWrites(t *testing.T) {
 		{"one bit", damage("42", func(v []byte) []byte { v[ValueSize-1] ^= 1; return v }), 1},
 	} {
 		m := measureFaulty(t, c.keep)
-		got, err := m.failover(t.Context(), 0, time.Second)
+		got, err := m.failover(t.Context(), System{}, kill(), 0)
 		if err != nil || got.Lost != c.lost || got.Acknowledged != 100 {
 			t.Errorf("the store loses %s: got %+v and error %v, want %d lost", c.name, got, err, c.lost)
 		}
@@ -138,7 +138,7 @@ func TestFailoverKillsTheLeaderAndCountsLostWrites(t *testing.T) {
 func TestFailoverNeedsAKill(t *testing.T) {
 	m := measureFaulty(t, func(_ string, value []byte) []byte { return value })
 	m.store.(*faultyStore).leader = "unknown"
-	if got, err := m.failover(t.Context(), 0, time.Second); err == nil {
+	if got, err := m.failover(t.Context(), System{}, kill(), 0); err == nil {
 		t.Errorf("got %+v, although no server was killed", got)
 	}
 }

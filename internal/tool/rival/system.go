@@ -17,24 +17,31 @@ import (
 
 // System is a store with its settings.
 type System struct {
-	Name     string        // on the command line, and of the result's file
-	Title    string        // in tables
-	WarmUp   time.Duration // the longest warm-up
-	JIT      bool          // the servers compile their code while they run
-	KillOnly bool          // only the kill test runs
-	// KillTimeout is the timeout of each write in the kill test; 0 is one second.
+	Name         string        // on the command line, and of the result's file
+	Title        string        // in tables
+	WarmUp       time.Duration // the longest warm-up
+	JIT          bool          // the servers compile their code while they run
+	FailoverOnly bool          // only the failure tests run
+	// KillTimeout is the timeout of each write in the failure tests; 0 is one second.
 	KillTimeout time.Duration
 
 	// Start starts the servers on c, and returns when all replicas take writes.
 	Start func(ctx context.Context, c *Cluster) (Store, error)
+	// Avoid returns a second driver, which sends no request to host. It is nil if clients must write to the leader.
+	Avoid func(c *Cluster, host string) (Writer, error)
+}
+
+// Writer is the part of a Store that writes values.
+type Writer interface {
+	// Set returns nil if the write was acknowledged.
+	Set(ctx context.Context, key string, value []byte) error
 }
 
 // Store is the driver of a running system. Many goroutines call its methods at once. A call returns when its context ends.
 type Store interface {
+	Writer
 	// Get returns nil and no error for a missing key.
 	Get(ctx context.Context, key string) ([]byte, error)
-	// Set returns nil if the write was acknowledged.
-	Set(ctx context.Context, key string, value []byte) error
 	// Increment adds 1 to a counter, and returns the counter's value.
 	Increment(ctx context.Context, key string) (int64, error)
 	// Leader asks the system for the host of its leader. A leaderless system returns a host that clients use.
@@ -45,6 +52,11 @@ type Store interface {
 
 // Hosts returns the addresses of the three nodes. All nodes use the same ports, because Cassandra's driver requires that.
 func Hosts() []string { return []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"} }
+
+// HostsExcept returns the addresses of the other two nodes.
+func HostsExcept(host string) []string {
+	return slices.DeleteFunc(Hosts(), func(h string) bool { return h == host })
+}
 
 // Addrs returns the address of a port on each host.
 func Addrs(port int) (addrs []string) {
@@ -88,7 +100,7 @@ func newCluster(dir string) (*Cluster, error) {
 // Dir returns the directory for a host's files.
 func (c *Cluster) Dir(host string) string { return filepath.Join(c.dir, host) }
 
-// Spawn starts a process in a host's directory. The kill test kills the first process of the leader's host.
+// Spawn starts a process in a host's directory. A failure test kills or freezes the first process of the leader's host.
 func (c *Cluster) Spawn(host, program string, args ...string) error {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = c.Dir(host)
@@ -144,13 +156,13 @@ func (c *Cluster) cpu() (sum time.Duration, _ error) {
 	return sum, nil
 }
 
-func (c *Cluster) kill(host string) error {
+// server returns the first process of a host.
+func (c *Cluster) server(host string) (server, error) {
 	i := slices.IndexFunc(c.servers, func(s server) bool { return s.host == host })
 	if i < 0 {
-		return fmt.Errorf("no server runs on %q", host)
+		return server{}, fmt.Errorf("no server runs on %q", host)
 	}
-	c.servers[i].Kill()
-	return nil
+	return c.servers[i], nil
 }
 
 func (c *Cluster) stop() {
