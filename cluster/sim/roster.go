@@ -49,7 +49,7 @@ func (c *clerk) next() {
 	c.send(replicas[at], cmd, [2]quorum.Choice{atQuorum, atQuorum}, func(rec *record) {
 		switch {
 		case rec == nil:
-		case cmd.verb == verbEnrol && (rec.outcome == unknown || len(rec.evaluations) > 0):
+		case cmd.verb == verbEnrol && (rec.outcome == unknown && namesElement(&cmd) || len(rec.evaluations) > 0):
 			c.added = append(c.added, cmd.n)
 		case cmd.verb == verbStrike && rec.outcome == succeeded:
 			c.added = c.added[1:]
@@ -94,6 +94,12 @@ func rosterReads(c *command) []object.ElementRef {
 		return nil
 	}
 	return []object.ElementRef{{Sub: rosterSub(c.n)}}
+}
+
+// namesElement reports whether an addition reads its element. Otherwise the element must be new, so no removal may overtake the addition.
+func namesElement(c *command) bool {
+	reads := rosterReads(c)
+	return len(reads) > 0 && reads[0].Sub != nil
 }
 
 func countsRoster(c *command) bool { return c.verb == verbEnrol && c.n%5 == 0 }
