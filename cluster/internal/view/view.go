@@ -210,6 +210,12 @@ func (v *View) SicknessOf(id object.NodeID) sickness.State {
 // Sick reports whether a node is avoided as a primary and by reads.
 func (v *View) Sick(id object.NodeID) bool { return v.SicknessOf(id).Sick() }
 
+// AnnouncesSickness is Sick, except for a late node. That node keeps its slots in the clients' maps, so it keeps them in listings too.
+func (v *View) AnnouncesSickness(id object.NodeID) bool {
+	s := v.SicknessOf(id)
+	return s.Sick() && s != sickness.Late
+}
+
 // Doubted reports whether a member's clock was refused within DoubtFor.
 func (v *View) Doubted(id object.NodeID) bool { return v.refusedWithin(id, DoubtFor) }
 

@@ -49,10 +49,10 @@ func faults() []fault {
 			all := s.from(n)
 			s.split(all[:len(all)/2], all[len(all)/2:])
 		}, true},
-		{"bridge", func(s *scene, n *harness.Node) { // one node reaches both sides
+		{"bridge", func(s *scene, n *harness.Node) { // one node reaches both sides, and the others go around their late peers
 			all := s.from(n)
 			s.split(all[:len(all)/2], all[len(all)/2+1:])
-		}, true},
+		}, false},
 		{"bounce", func(s *scene, n *harness.Node) { s.crash(s.between(0, downFor), n) }, true},
 		{"hiccup", func(s *scene, n *harness.Node) { s.freeze(s.between(time.Second, 3*time.Second), n) }, true},
 		{"majority", func(s *scene, n *harness.Node) { s.crash(s.between(0, downFor), s.from(n)[:len(s.Nodes)/2+1]...) }, true},
