@@ -44,7 +44,7 @@ func (ps *Pause) step(do func(*dynamo.Partition, dynamo.Time)) {
 	})
 }
 
-// AwaitQuiet waits until each register of the node has been empty once. REQUIRES: all nodes are paused.
+// AwaitQuiet waits until each partition of the node has been quiet once. REQUIRES: all nodes are paused.
 func (ps *Pause) AwaitQuiet(ctx context.Context) error {
 	quiet := make([]bool, len(*ps.partitions))
 	poll := time.NewTicker(quietPoll)

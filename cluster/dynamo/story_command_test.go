@@ -429,6 +429,10 @@ func (s *stage) expect(text string) error {
 		return s.expectRole(f)
 	case "entries":
 		return s.expectEntries(f)
+	case "quiet", "unquiet":
+		return s.expectQuiet(what == "quiet", f)
+	case "recovered":
+		return s.expectRecovered(f)
 	case "receipt":
 		return s.expectReceipt(f)
 	case "doubts":

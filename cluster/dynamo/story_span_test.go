@@ -24,6 +24,8 @@ import (
 //	pause a 4s                  a backup pauses a
 //	stall a                     a finds that it has stood still
 //	expect entries 1 at a b     how many entries the registers of these nodes have
+//	expect quiet at a b         a backup need not wait for these nodes; unquiet: it must wait for each
+//	expect recovered 1 at a     how many adopted entries count against a backup at these nodes
 //	expect doubts t1 some|none  whether a node has reported an entry of t1 since the last such line
 
 // storySpan is what the coordinator knows of a transaction.
@@ -150,6 +152,32 @@ func (s *stage) expectEntries(f []string) error {
 		}
 		if n := len(a.p.voter.Entries()); int64(n) != number(f[0]) {
 			return fmt.Errorf("%s has %d entries", name, n)
+		}
+	}
+	return nil
+}
+
+func (s *stage) expectQuiet(want bool, f []string) error {
+	for _, name := range f[1:] {
+		a, err := s.node(name)
+		if err != nil {
+			return err
+		}
+		if a.p.Quiet() != want {
+			return fmt.Errorf("%s is quiet: %v", name, !want)
+		}
+	}
+	return nil
+}
+
+func (s *stage) expectRecovered(f []string) error {
+	for _, name := range f[2:] {
+		a, err := s.node(name)
+		if err != nil {
+			return err
+		}
+		if n := a.p.Recovered(); int64(n) != number(f[0]) {
+			return fmt.Errorf("%s has recovered %d entries", name, n)
 		}
 	}
 	return nil

@@ -201,13 +201,19 @@ func (p *Partition) Unpause(now Time) {
 	p.Tick(now)
 }
 
-// Quiet reports whether this node has no entry, as an owner or as the leader. If all owners are paused and each is then found quiet, a majority
-// has the rows of every transaction that was committed before the pause.
-func (p *Partition) Quiet() bool {
+// Quiet reports whether a backup need not wait for this node's entries, as an owner or as the leader. If all owners are paused and each is then
+// found quiet, a majority has the rows of every transaction that was committed before the pause.
+//
+// A decision whose rows are stored does not count. It may stay for longer than any pause, because a new leader does not know that the
+// coordinator had it dropped. The other slots of its transaction are not quiet until they have their own rows.
+func (p *Partition) Quiet() bool { return p.voter.Quiet(p.dispatch.txns.Transactions) }
+
+// RegisterEmpty reports whether this node has no entry, as an owner or as the leader.
+func (p *Partition) RegisterEmpty() bool {
 	return !p.voter.IsLost() && len(p.voter.Entries()) == 0 && len(p.dispatch.txns.Proposals()) == 0
 }
 
-// Recovered returns how many entries of earlier ballots this node has committed.
+// Recovered returns how many entries of earlier ballots this node has committed, except decisions whose rows it had stored before.
 //
 // Owners are found quiet at different times, so rival leaders can pass an uncommitted entry on behind the checks. A backup has all rows of
 // that entry if its leader commits it before its own copy. So the number must not change between a node's copy and the end of its pause.

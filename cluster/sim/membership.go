@@ -115,7 +115,7 @@ func (n *node) makeParts(d *ring.Document) {
 	w.adopted(n, d)
 	n.startFeed()
 	for p := range n.parts {
-		if !n.parts[p].Quiet() {
+		if !n.parts[p].RegisterEmpty() {
 			n.step(p, func(part *dynamo.Partition) { part.Tick(n.time()) })
 		}
 		n.arm(p)

@@ -311,7 +311,7 @@ func (t transactor) sweep() {
 // openEntries returns which register still has an entry; "" if none has.
 func (n *node) openEntries() (why string) {
 	for p, part := range n.parts {
-		if !part.Quiet() {
+		if !part.RegisterEmpty() {
 			return fmt.Sprintf("node %d, partition %d has an entry in its register", n.index, p)
 		}
 	}

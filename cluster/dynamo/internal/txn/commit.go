@@ -60,7 +60,7 @@ func (tx *Transactions) commitMeets(r *request.Call) bool {
 func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 	e.State, tx.Out.Undo.Applies = register.Applied, now
 	tx.Stats.Commits++
-	if e.Adopted {
+	if e.Adopted && (!isDecision(e.Entry) || !tx.voter.hasApplied(e.Entry)) {
 		tx.recovered++
 	}
 	var r *request.Call

@@ -285,7 +285,7 @@ func (tx *Transactions) Proposals() []*register.Proposal {
 	return tx.leader.proposer.Proposals()
 }
 
-// RecoveredEntries returns how many entries of earlier ballots this node has committed. tx may be nil.
+// RecoveredEntries is Partition.Recovered. tx may be nil.
 func (tx *Transactions) RecoveredEntries() uint64 {
 	if tx == nil {
 		return 0

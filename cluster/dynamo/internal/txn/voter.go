@@ -30,6 +30,7 @@ type Voter struct {
 	settleAt  timing.Time   // settle does nothing before: the store has refused it
 
 	pausedUntil timing.Time // see Partition.Pause; 0: not paused
+	proposed    bool        // during this pause, a version of this node's own ballot has had an open entry
 }
 
 // Forwarder answers this node's clients with the replies that a decisive Accept carries.
@@ -183,6 +184,7 @@ func (v *Voter) accept(now timing.Time, m *wire.Accept) *wire.Accepted {
 	v.store(change)
 	if len(change.Writes) > 0 {
 		v.early.close(v.acceptor, m.Entries)
+		v.proposed = v.proposed || v.Paused() && v.proposes()
 		r := v.needReminder()
 		r.restart(now + v.patience().Shortest)
 		if v.keepsIdle() {
@@ -460,7 +462,7 @@ const settlePause = 500 * timing.Millisecond
 
 // Pause keeps new entries out of the register until a time.
 func (v *Voter) Pause(now, until timing.Time) {
-	v.pausedUntil = until
+	v.pausedUntil, v.proposed = until, v.proposes()
 	if v.reminder != nil {
 		v.reminder.restart(now)
 	}
@@ -471,6 +473,33 @@ func (v *Voter) Unpause() { v.pausedUntil = 0 }
 
 // Paused reports whether a backup keeps new entries out of the register.
 func (v *Voter) Paused() bool { return v.pausedUntil != 0 }
+
+// proposes reports whether the accepted version is of this node's own ballot, and has an open entry.
+func (v *Voter) proposes() bool {
+	return !v.allApplied() && v.acceptor.Version().Ballot.Node == v.en.Opts.ID
+}
+
+// Quiet reports whether all entries are decisions whose rows this node has stored. tx may be nil.
+//
+// A decision that was committed before the pause is in the registers of a majority, and each of these owners waits for its rows. A later
+// commit can count the vote of an owner that was found quiet already. So its proposer waits until a majority has the rows, and only a leader
+// learns that before the drop.
+func (v *Voter) Quiet(tx *Transactions) bool {
+	if v.IsLost() || !v.allApplied() || slices.ContainsFunc(v.Entries(), func(e *wire.Entry) bool { return !isDecision(e) }) {
+		return false
+	}
+	if tx != nil && tx.leader.leads() {
+		return !slices.ContainsFunc(tx.Proposals(), func(e *register.Proposal) bool { return !isDecision(e.Entry) || !e.Spread })
+	}
+	return len(tx.Proposals()) == 0 && (!v.proposed || len(v.Entries()) == 0)
+}
+
+// hasApplied reports whether this node has stored the rows of an entry. REQUIRES: the accepted version has the entry.
+func (v *Voter) hasApplied(e *wire.Entry) bool {
+	return !slices.Contains(v.acceptor.OpenStamps(), e.Stamp)
+}
+
+func isDecision(e *wire.Entry) bool { return e.Span != nil && !e.Prepared() }
 
 // patience returns how long an unchanged version with entries is held before the primary is reminded.
 func (v *Voter) patience() timing.Backoff {
