@@ -296,7 +296,7 @@ func (pm *permission) receive(now Time, from object.NodeID, m *wire.Ask) {
 	default:
 		pm.deferred = slices.DeleteFunc(pm.deferred, func(d deferred) bool { return d.from == from })
 		pm.deferred = append(pm.deferred, deferred{from, m.Header})
-		if pm.txns.HoldsKeys() {
+		if pm.txns.Waiting() {
 			pm.txns.Kick() // see blocksPermission
 		}
 	}

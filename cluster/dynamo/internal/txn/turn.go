@@ -59,7 +59,7 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 	tx.queue.Add(t)
 	tx.ops.List(op)
 	// A pass follows whenever keys become free. So n writes of a hot key do not take n passes, unless a hold may have to give way.
-	if !tx.leader.leads() || !tx.queue.WaitsLast(t) || tx.lender.mayWound(t) || tx.blocksPermission(t) || !tx.tries.permits(r) {
+	if !tx.leader.leads() || !tx.queue.WaitsLast(t) || tx.lender.mayWound(t) || tx.blocksPermission(op) || !tx.tries.permits(r) {
 		tx.Kick()
 		return
 	}
@@ -120,10 +120,10 @@ func (tx *Transactions) pass(now timing.Time) {
 		case op == nil || op.Req == nil:
 		case op.Phase == inflight.Confirming:
 			tx.ops.Succeed(op, 0)
-		case op.Phase != inflight.Queued, tx.voter.Paused() && op.Req.BeginsWrite(), tx.mayBeAnswered(op):
+		case op.Phase != inflight.Queued, tx.isPaused(op) && !tx.blocksPermission(op), tx.mayBeAnswered(op):
 		case !tx.tries.permits(op.Req):
 			tx.awaitSearch(now, op)
-		case tx.blocksPermission(t):
+		case tx.blocksPermission(op):
 			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.ID})
 		case !q.Free(t.Keys):
 			tx.reserveKeys(t)
@@ -138,10 +138,22 @@ func (tx *Transactions) pass(now timing.Time) {
 	}
 }
 
-// blocksPermission reports whether a ticket must leave the queue, because another owner waits for this node's writes to end. The ticket
-// may be waiting for a transaction over several slots, whose next step cannot begin until that owner has the permission.
-func (tx *Transactions) blocksPermission(t *locks.Ticket) bool {
-	return len(tx.lender.all) > 0 && tx.permission.Defers() && !tx.queue.Free(t.Keys)
+// isPaused reports whether an operation must wait for the end of a backup's pause.
+func (tx *Transactions) isPaused(op *inflight.Op) bool {
+	return tx.voter.Paused() && op.Req.BeginsWrite()
+}
+
+// blocksPermission reports whether an operation must leave the queue, because another owner waits for this node's writes to end. The operation
+// may be waiting for a transaction over several slots, whose next step cannot begin until that owner has the permission. A pause waits for
+// such transactions too.
+func (tx *Transactions) blocksPermission(op *inflight.Op) bool {
+	switch {
+	case !tx.permission.Defers():
+		return false
+	case tx.isPaused(op):
+		return tx.Place.NeedsPermission(op.Req)
+	}
+	return len(tx.lender.all) > 0 && !tx.queue.Free(stateOf(op).ticket.Keys)
 }
 
 // awaitSearch answers a try once the search for its receipt has ended without letting it run.
