@@ -134,4 +134,4 @@ func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool {
 }
 
 // Hedge implements multiread.Host.
-func (rs *multiReads) Hedge(questions int) bool { return rs.n.Speculate(questions) }
+func (rs *multiReads) Hedge(questions int) bool { return rs.n.Hedge(questions) }

@@ -22,7 +22,7 @@ import (
 const (
 	stepProbe  = "probe"  // checks the repository, if there is one; a node of an older version does not confirm it
 	stepPause  = "pause"  // begins the backup, and pauses transactions
-	stepQuiet  = "quiet"  // waits until the registers are empty
+	stepQuiet  = "quiet"  // waits until the rows of all transactions are stored
 	stepCopy   = "copy"   // fixes the content of the checkpoint, and copies no file
 	stepResume = "resume" // ends the pause, and fails if the pause did not hold
 	stepFinish = "finish" // lets the copying of files begin, or discards the backup
