@@ -54,6 +54,9 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 		plain{dp}.read(now, r, &reads, local.FromData)
 		return
 	}
+	if r.HomeOp() != nil {
+		dp.UsesHome()
+	}
 	first := dp.choose(r)
 	relayed := dp.forwarder.relays(now, r, first)
 	if relayed {

@@ -43,6 +43,7 @@ type Env struct {
 	Disowned object.HLC
 
 	// The fast path touches none of the fields below, except for its counts.
+	homeUntil object.HLC // see UsesHome
 	Record    AuditRecord
 	Loaded    LoadPosition
 	Receipts  ReceiptGaps
@@ -222,15 +223,28 @@ func (en *Env) KeepsSiblings(key object.KeyRef) bool {
 	return en.Opts.KeepsSiblings != nil && en.Opts.KeepsSiblings(key.Name)
 }
 
-// Overdue is Options.Overdue, or false without that option.
-func (en *Env) Overdue(id object.NodeID) bool { return en.Opts.Overdue != nil && en.Opts.Overdue(id) }
+// homeLasts is for how many ms after a request to its home a partition ignores lateness.
+const homeLasts = 2000
 
-// Sickness is Options.Sickness, or Healthy without that option.
+// UsesHome notes a request to the home of hot keys. A change of the primary interrupts the home's batches, and so costs more than a pause.
+func (en *Env) UsesHome() { en.homeUntil = en.Host.Now().Add(homeLasts) }
+
+func (en *Env) heedsLateness() bool { return en.homeUntil == 0 || en.homeUntil <= en.Host.Now() }
+
+// Overdue is Options.Overdue, or false without that option. See also UsesHome.
+func (en *Env) Overdue(id object.NodeID) bool {
+	return en.Opts.Overdue != nil && en.Opts.Overdue(id) && en.heedsLateness()
+}
+
+// Sickness is Options.Sickness, or Healthy without that option. See also UsesHome.
 func (en *Env) Sickness(id object.NodeID) sickness.State {
 	if en.Opts.Sickness == nil {
 		return sickness.Healthy
 	}
-	return en.Opts.Sickness(id)
+	if s := en.Opts.Sickness(id); s != sickness.Late || en.heedsLateness() {
+		return s
+	}
+	return sickness.Healthy
 }
 
 // HeldDown reports whether a node that does not count as alive may be asked by an operation whose level cannot be met without it.
