@@ -179,6 +179,9 @@ func outboxText(members []adminapi.Member) (text string) {
 		}
 		text += fmt.Sprintf("%s: lag %v, largest outbox %s of %s (%s)\n",
 			adminapi.ReaderName(reader), lag, sizeText(largest.Bytes), sizeText(largest.MaxBytes), adminapi.Count(int(largest.Records), "record", "records"))
+		if age := adminapi.RestorableAge(members); reader == adminapi.ArchiveReader && age > 0 {
+			text += fmt.Sprintf("newest restorable time: %v ago\n", age.Round(time.Second))
+		}
 	}
 	return text
 }

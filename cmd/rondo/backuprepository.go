@@ -162,7 +162,8 @@ func newBackupPrune(p process) *cobra.Command {
 		Short: "Delete old backups, and the files that no backup needs",
 		Long: `Delete the named backups, and the backups that --keep and --older-than select. With both flags,
 a backup is deleted only if both allow it. The last finished backup of each cluster is deleted
-only if you name it.
+only if you name it. With a continuous backup, --older-than keeps every time within the age
+restorable, so it also keeps the newest backup before that age.
 
 Every prune also deletes unfinished backups that are no longer running, and the files that no
 remaining backup needs. It is safe to run during a backup.`,

@@ -200,14 +200,25 @@ func verifiedText(v *repository.Verified) string {
 }
 
 func prunedJSON(p repository.Pruned, dryRun bool) map[string]any {
-	return map[string]any{"deleted": backupRows(p.Deleted), "kept": backupRows(p.Kept), "deleted_files": p.Files, "deleted_bytes": p.Bytes, "dry_run": dryRun}
+	earliest := []map[string]any{}
+	for _, e := range p.Earliest {
+		earliest = append(earliest, map[string]any{"cluster": e.Backup.Cluster, "ring": e.Backup.Ring, "backup": e.Backup.Ref(), "time": moment.Format(e.Time)})
+	}
+	return map[string]any{
+		"deleted": backupRows(p.Deleted), "kept": backupRows(p.Kept), "deleted_files": p.Files, "deleted_bytes": p.Bytes, "dry_run": dryRun,
+		"earliest_restorable": earliest,
+	}
 }
 
 func prunedText(p repository.Pruned, dryRun bool) string {
-	deleted, kept := "Deleted", "Kept"
+	deleted, kept, is := "Deleted", "Kept", "is"
 	if dryRun {
-		deleted, kept = "Would delete", "Would keep"
+		deleted, kept, is = "Would delete", "Would keep", "would be"
 	}
-	return backupsTable(p.Deleted) + fmt.Sprintf("%s %s and %s (%s). %s %s.\n", deleted, adminapi.Count(len(p.Deleted), "backup", "backups"),
+	text := backupsTable(p.Deleted) + fmt.Sprintf("%s %s and %s (%s). %s %s.\n", deleted, adminapi.Count(len(p.Deleted), "backup", "backups"),
 		adminapi.Count(p.Files, "file", "files"), megabytes(uint64(p.Bytes)), kept, adminapi.Count(len(p.Kept), "backup", "backups"))
+	for _, e := range p.Earliest {
+		text += fmt.Sprintf("The earliest restorable time %s %s, from the backup %s of the cluster %s.\n", is, moment.Format(e.Time), e.Backup.Name, e.Backup.Cluster)
+	}
+	return text
 }

@@ -228,6 +228,15 @@ groups:
       summary: "{{ $labels.job }}: {{ $value }} of the nodes refuse writes, because the outbox of the {{ $labels.reader }} is full."
       manual: docs/feed.md#operation
 
+  # A node that is cut off misses the uploads of its peers, so the least age counts.
+  - alert: RondoRestorableRangeStalled
+    expr: min by (job) (rondo_outbox_restorable_age_seconds >= 0) > 180 unless max by (job) (rondo_outbox_range_ended) == 1
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.job }}: the newest restorable time is {{ $value | humanizeDuration }} old."
+      manual: docs/backup.md#guarantees-and-limits
+
   - alert: RondoRestorableRangeEnded
     expr: max by (job) (rondo_outbox_range_ended) == 1
     for: 2m

@@ -44,7 +44,7 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 	box, others := outbox.New(o.ID, o.Ceiling), o.Questions
 	o.Outbox, o.Questions = box, func(e *ask.Exchange) {
 		r.asks = e
-		if e.Handle(ask.Outbox, box.Answer); others != nil {
+		if e.Handle(ask.Outbox, r.archive.Answer); others != nil {
 			others(e)
 		}
 	}
@@ -167,6 +167,9 @@ func (n *Node) sampleArchive() adminapi.Outbox {
 	if s := n.outbox.archive.Status(); o.State != adminapi.ReaderOff {
 		o.LagMs = max(o.LagMs, n.core.Present().UnixMilli()-s.Until.UnixMilli())
 		o.RangeMissing, o.RangeEnded = s.Baseless, s.Ended
+		if s.Restorable != 0 {
+			o.RestorableAgeMs = max(n.core.Present().UnixMilli()-s.Restorable.UnixMilli(), 1)
+		}
 		if s.Failure == nil && o.Lags() {
 			s.Failure = n.outbox.archive.Failure()
 		}
@@ -179,6 +182,9 @@ func (n *Node) sampleArchive() adminapi.Outbox {
 
 // uploadProblem describes an error without its paths and hosts, because the status needs no password.
 func uploadProblem(err error, location string) string {
+	if errors.Is(err, driver.ErrRival) {
+		return err.Error()
+	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno.Error()
 	}
@@ -222,7 +228,12 @@ func outboxFigures(o adminapi.Outbox) []figure {
 	if o.Reader != adminapi.ArchiveReader {
 		return all
 	}
+	age := -1.0
+	if o.RestorableAgeMs > 0 {
+		age = o.RestorableAge().Seconds()
+	}
 	return append(all,
+		figureOf("restorable_age_seconds", "Age of the newest time to which the cluster can be restored; -1 if this node knows of none.", age),
 		figureOf("range_missing", "1 while the continuous backup lacks its first backup.", b2i(o.RangeMissing)),
 		figureOf("range_ended", "1 from the end of the restorable range until a backup has begun a new range.", b2i(o.RangeEnded)))
 }

@@ -155,15 +155,29 @@ func (d download) Read(p []byte) (int, error) {
 
 // List implements Store.
 func (b *Bucket) List(ctx context.Context, dir string) (all []Entry, err error) {
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}) {
+	err = b.Walk(ctx, dir, "", func(e Entry) bool { all = append(all, e); return true })
+	if err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// Walk implements Store.
+func (b *Bucket) Walk(ctx context.Context, dir, after string, fn func(Entry) bool) error {
+	options := minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}
+	if after != "" {
+		options.StartAfter = b.prefix + after
+	}
+	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
 		if o.Err != nil {
-			return nil, b.explain(o.Err)
+			return b.explain(o.Err)
 		}
-		if key, ok := strings.CutPrefix(o.Key, b.prefix); ok && !strings.HasSuffix(key, "/") {
-			all = append(all, Entry{Key: key, Size: o.Size, Modified: o.LastModified})
+		key, ok := strings.CutPrefix(o.Key, b.prefix)
+		if ok && !strings.HasSuffix(key, "/") && key > after && !fn(Entry{Key: key, Size: o.Size, Modified: o.LastModified}) {
+			return nil
 		}
 	}
-	return all, b.explain(ctx.Err()) // the iterator ends silently with its context, and half a listing would mislead a prune
+	return b.explain(ctx.Err()) // the iterator ends silently with its context, and half a listing would mislead a prune
 }
 
 // Remove implements Store.

@@ -182,6 +182,8 @@ func (b *Bucket) explain(err error) error {
 	switch status := reply.StatusCode; {
 	case status == http.StatusInsufficientStorage || strings.Contains(code, "Quota") || strings.Contains(code, "StorageFull"):
 		return fmt.Errorf("%w (%s)", ErrBucketFull, code)
+	case code == "SlowDown" || status == http.StatusTooManyRequests:
+		return TransientError{Cause: fmt.Errorf("the S3 server throttles requests (%s): check its limits, and its other clients", code)}
 	case mayPass(status, code):
 		return TransientError{Cause: fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
 	}

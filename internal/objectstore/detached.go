@@ -80,6 +80,24 @@ func (d Detached) List(ctx context.Context, dir string) ([]Entry, error) {
 	return detach.Get(ctx, d.Gate, func() ([]Entry, error) { return d.Store.List(ctx, dir) })
 }
 
+// Walk implements Store. An abandoned walk calls fn no more.
+func (d Detached) Walk(ctx context.Context, dir, after string, fn func(Entry) bool) error {
+	var mu sync.Mutex
+	returned := false
+	defer func() {
+		mu.Lock()
+		defer mu.Unlock()
+		returned = true
+	}()
+	return detach.Do(ctx, d.Gate, func() error {
+		return d.Store.Walk(ctx, dir, after, func(e Entry) bool {
+			mu.Lock()
+			defer mu.Unlock()
+			return !returned && fn(e)
+		})
+	})
+}
+
 // Remove implements Store.
 func (d Detached) Remove(ctx context.Context, key string) error {
 	return detach.Do(ctx, d.Gate, func() error { return d.Store.Remove(ctx, key) })

@@ -157,6 +157,54 @@ func (d Directory) List(ctx context.Context, dir string) ([]Entry, error) {
 	return slices.DeleteFunc(all, func(e Entry) bool { return d.Drafts == "" && draftName.MatchString(e.Key) }), err
 }
 
+// Walk implements Store. It reads all names of a directory, but only the sizes and times that fn gets.
+func (d Directory) Walk(ctx context.Context, dir, after string, fn func(Entry) bool) error {
+	return d.in(ctx, func(root *os.Root) error {
+		err := walk(ctx, root, dir, after, func(e Entry) bool { return d.Drafts == "" && draftName.MatchString(e.Key) || fn(e) })
+		if errors.Is(err, fs.SkipAll) {
+			return nil
+		}
+		return err
+	})
+}
+
+// walk returns fs.SkipAll once fn has returned false.
+func walk(ctx context.Context, root *os.Root, dir, after string, fn func(Entry) bool) error {
+	names, err := namesIn(root, dir)
+	for i := 0; i < len(names) && err == nil; i++ {
+		key := dir + "/" + names[i]
+		if key <= after && !strings.HasPrefix(after, key+"/") {
+			continue
+		}
+		var info fs.FileInfo
+		switch info, err = root.Lstat(key); {
+		case err != nil:
+		case info.IsDir():
+			err = walk(ctx, root, key, after, fn)
+		case info.Mode().IsRegular() && key > after && !fn(Entry{Key: key, Size: info.Size(), Modified: info.ModTime()}):
+			return fs.SkipAll
+		}
+		if err == nil || errors.Is(err, fs.ErrNotExist) { // deleted meanwhile
+			err = ctx.Err()
+		}
+	}
+	return err
+}
+
+// namesIn returns the sorted names in a directory. Within a root, ReadDir would also stat each of them.
+func namesIn(root *os.Root, dir string) ([]string, error) {
+	f, err := root.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	names, err := f.Readdirnames(0)
+	slices.Sort(names)
+	return names, err
+}
+
 func (d Directory) files(ctx context.Context, dir string) (all []Entry, err error) {
 	err = d.in(ctx, func(root *os.Root) error {
 		return fs.WalkDir(root.FS(), dir, func(key string, e fs.DirEntry, err error) error {

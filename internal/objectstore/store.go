@@ -24,6 +24,9 @@ type Store interface {
 	Get(ctx context.Context, key string) (io.ReadCloser, error)
 	// List returns all keys below dir, at any depth and in any order.
 	List(ctx context.Context, dir string) ([]Entry, error)
+	// Walk calls fn for the keys below dir that sort after a key, in ascending order, until fn returns false. It holds no whole listing of
+	// a bucket. fn may block, and may call the store. REQUIRES: no name of a subdirectory begins another name beside it.
+	Walk(ctx context.Context, dir, after string, fn func(Entry) bool) error
 	// Remove succeeds if there is no such key.
 	Remove(ctx context.Context, key string) error
 	// Sweep deletes the remains of puts that were interrupted before a time, or at a time that the storage does not report.

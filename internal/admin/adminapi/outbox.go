@@ -44,6 +44,23 @@ type Outbox struct {
 	// Of the archive: new writes cannot be restored until the next backup.
 	RangeMissing bool `json:"range_missing,omitempty"`
 	RangeEnded   bool `json:"range_ended,omitempty"`
+	// Of the archive: the age of the newest time to which the whole cluster can be restored; 0 if the node knows of none.
+	RestorableAgeMs int64 `json:"restorable_age_ms,omitempty"`
+}
+
+// RestorableAge returns RestorableAgeMs as a duration.
+func (o Outbox) RestorableAge() time.Duration {
+	return time.Duration(o.RestorableAgeMs) * time.Millisecond
+}
+
+// RestorableAge returns the least age that a member reports, since a member can only have missed news; 0 if none reports an age.
+func RestorableAge(members []Member) (least time.Duration) {
+	for i := range members {
+		if age := members[i].Outbox(ArchiveReader).RestorableAge(); age > 0 && (least == 0 || age < least) {
+			least = age
+		}
+	}
+	return least
 }
 
 // Lag returns LagMs as a duration.
@@ -120,6 +137,8 @@ func (j *judgement) archive(having func(func(Outbox) bool) []Member) {
 		j.find(Healthy, "The restorable range has ended, so new writes cannot be restored. Begin a new range with rondo admin backup.", "")
 	} else if len(having(func(o Outbox) bool { return o.RangeMissing })) > 0 {
 		j.find(Healthy, "The continuous backup lacks its first backup of this cluster, so new writes cannot be restored. Run rondo admin backup.", "")
+	} else if age := RestorableAge(having(func(Outbox) bool { return true })); age >= time.Minute {
+		j.find(Healthy, fmt.Sprintf("The newest restorable time is %v old, because most replicas of some keys are down or fail to upload.", age.Round(time.Second)), "")
 	}
 	if some := having(func(o Outbox) bool { return o.Failure != "" }); len(some) > 0 {
 		j.find(Healthy, j.subject(some, "fails", "fail")+" to upload the continuous backup: "+some[0].Outbox(ArchiveReader).Failure+".", "")

@@ -26,8 +26,8 @@ func Choose(listed []Segment, counts map[object.NodeID]uint64, replayed Period) 
 	if !slices.IsSortedFunc(listed, Compare) {
 		listed = slices.SortedFunc(slices.Values(listed), Compare)
 	}
-	if gaps := Gaps(listed, counts, replayed); len(gaps) > 0 {
-		return nil, &gaps[0]
+	if missing := firstMissing(listed, counts, replayed); missing != nil {
+		return nil, missing
 	}
 	for ofNode := range ByNode(listed) {
 		first, last := needed(ofNode, counts[ofNode[0].Node], replayed)
@@ -51,8 +51,8 @@ func needed(ofNode []Segment, count uint64, replayed Period) (first, last uint64
 	return FirstNeeded(ofNode, replayed.From), count
 }
 
-// Gaps returns the first segment of each node that Choose would miss. REQUIRES: sorted is in the order of Compare.
-func Gaps(sorted []Segment, counts map[object.NodeID]uint64, replayed Period) (gaps []MissingError) {
+// firstMissing returns nil if Choose has all its segments. REQUIRES: sorted is in the order of Compare.
+func firstMissing(sorted []Segment, counts map[object.NodeID]uint64, replayed Period) *MissingError {
 	for _, node := range sortedKeys(counts) {
 		ofNode := segmentsOf(sorted, node)
 		first, last := needed(ofNode, counts[node], replayed)
@@ -63,10 +63,10 @@ func Gaps(sorted []Segment, counts map[object.NodeID]uint64, replayed Period) (g
 			}
 		}
 		if gap.Number <= last {
-			gaps = append(gaps, gap)
+			return &gap
 		}
 	}
-	return gaps
+	return nil
 }
 
 // FirstNeeded returns the number of a node's first segment that may have records from a time on. The name of that segment proves that the

@@ -37,11 +37,19 @@ type Report struct {
 	Latest   object.HLC               `json:"latest"`  // the greatest cut in this node's segments
 	Emptied  object.HLC               `json:"emptied"` // the greatest argument of Advance
 
+	// Relied says when each count of another node's segments last rose. All these segments were uploaded before.
+	Relied map[object.NodeID]object.HLC `json:"relied,omitempty"`
+	// Lost has the cuts of this node's segments that it has found missing or damaged.
+	Lost []Period `json:"lost,omitempty"`
+
 	// What the node has seen:
 	Members  map[object.NodeID]Period `json:"members"`
 	Replicas []ReplicaCount           `json:"replicas"`
 	Eras     []Period                 `json:"eras"`    // the readings in each era of the clock
 	Flushes  []Flush                  `json:"flushes"` // in its segments
+
+	Placements  []Placement `json:"placements,omitempty"`
+	PlacedSince object.HLC  `json:"placed_since,omitempty"` // since when the node notes placements; 0 in a report of release 0.7
 }
 
 // ReplicaCount is the number of replicas from a time on.
@@ -61,6 +69,8 @@ const (
 	maxFlushes = 100
 	// flushMillis is up to which distance two stamps count as one flush.
 	flushMillis = 1000
+	// maxLost is how many of the latest losses a report lists.
+	maxLost = 100
 )
 
 // NewReport returns the report of a node that has archived nothing.
@@ -73,7 +83,37 @@ func (r *Report) Clone() *Report {
 	c := *r
 	c.Segments, c.Members = maps.Clone(r.Segments), maps.Clone(r.Members)
 	c.Vouched, c.Replicas, c.Eras, c.Flushes = slices.Clone(r.Vouched), slices.Clone(r.Replicas), slices.Clone(r.Eras), slices.Clone(r.Flushes)
+	c.Relied, c.Lost, c.Placements = maps.Clone(r.Relied), slices.Clone(r.Lost), slices.Clone(r.Placements)
 	return &c
+}
+
+// Observed returns the time of the last call of Observe.
+func (r *Report) Observed() (latest object.HLC) {
+	for _, e := range r.Eras {
+		latest = max(latest, e.To)
+	}
+	return latest
+}
+
+// Rely notes that another node has uploaded at least count segments.
+func (r *Report) Rely(now object.HLC, node object.NodeID, count uint64) {
+	if r.Relied == nil {
+		r.Relied = map[object.NodeID]object.HLC{}
+	}
+	if count > r.Segments[node] || r.Relied[node] == 0 {
+		r.Segments[node], r.Relied[node] = max(r.Segments[node], count), now
+	}
+}
+
+// Lose notes the cuts of unusable segments, and reports whether any of them is new.
+func (r *Report) Lose(lost []Period) (news bool) {
+	for _, p := range lost[max(len(lost)-maxLost, 0):] {
+		if !slices.ContainsFunc(r.Lost, func(known Period) bool { return known.To == p.To }) {
+			r.Lost, news = append(r.Lost, p), true
+		}
+	}
+	r.Lost = r.Lost[max(len(r.Lost)-maxLost, 0):]
+	return news
 }
 
 // Until returns the end of the last vouched period; 0 if there is none.
@@ -118,6 +158,11 @@ func (r *Report) Observe(now object.HLC, members []object.NodeID, replicas int) 
 	}
 	if n := len(r.Replicas); n == 0 || r.Replicas[n-1].N != replicas {
 		r.Replicas = append(r.Replicas, ReplicaCount{now, replicas})
+	}
+	for _, id := range sortedKeys(r.Segments) {
+		if id != r.Node {
+			r.Rely(now, id, 0) // release 0.7 has noted no time
+		}
 	}
 	r.Eras = widenEra(r.Eras, Period{now, now})
 }

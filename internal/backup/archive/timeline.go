@@ -18,48 +18,88 @@ type Timeline struct {
 	// Segments says how many segments each node is known to have uploaded.
 	Segments map[object.NodeID]uint64
 
-	reports  map[object.NodeID]*Report
-	members  map[object.NodeID]Period
-	replicas []ReplicaCount // ascending
+	reports    map[object.NodeID]*Report
+	members    map[object.NodeID]Period
+	nodes      []object.NodeID // the keys of members, ascending
+	replicas   []ReplicaCount  // ascending
+	placements []placed
+	counted    []Period // the parts of Complete that need no placement
+	lost       []Period // see Report.Lost
+}
+
+// placed is a placement, and the periods in which any node has seen it.
+type placed struct {
+	Placement
+	periods []Period
 }
 
 // NewTimeline combines the reports of one cluster.
 func NewTimeline(reports []*Report) *Timeline {
 	t := &Timeline{Segments: map[object.NodeID]uint64{}, reports: map[object.NodeID]*Report{}, members: map[object.NodeID]Period{}}
-	var changes []object.HLC // completeAt has one result from each of these times to the next
 	for _, r := range reports {
 		t.add(r)
-		for _, p := range r.Vouched {
-			changes = append(changes, p.From, p.To+1)
+	}
+	for i := range t.placements {
+		t.placements[i].periods = Join(t.placements[i].periods)
+	}
+	slices.SortFunc(t.replicas, func(a, b ReplicaCount) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(t.Eras, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
+	t.Flushes, t.nodes = joinFlushes(t.Flushes), sortedKeys(t.members)
+	changes := t.changes(reports)
+	for i := 0; i+1 < len(changes); i++ {
+		switch p := (Period{changes[i], changes[i+1] - 1}); t.judge(p.From) {
+		case completeByCount:
+			t.Complete, t.counted = extend(t.Complete, p), extend(t.counted, p)
+		case completeBySets:
+			t.Complete = extend(t.Complete, p)
 		}
 	}
-	for _, id := range sortedKeys(t.members) {
-		changes = append(changes, t.members[id].From, t.members[id].To+1)
+	return t
+}
+
+// changes returns ascending times. judge has one result from each of them to the next.
+func (t *Timeline) changes(reports []*Report) (changes []object.HLC) {
+	var periods []Period
+	for _, r := range reports {
+		periods, changes = append(periods, r.Vouched...), append(changes, r.PlacedSince)
+	}
+	for _, id := range t.nodes {
+		periods = append(periods, t.members[id])
+	}
+	for _, p := range t.placements {
+		periods = append(periods, p.periods...)
+	}
+	for _, p := range periods {
+		changes = append(changes, p.From, p.To+1)
 	}
 	for _, c := range t.replicas {
 		changes = append(changes, c.From)
 	}
-	slices.SortFunc(t.replicas, func(a, b ReplicaCount) int { return cmp.Compare(a.From, b.From) })
-	slices.SortFunc(t.Eras, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
 	slices.Sort(changes)
-	t.Flushes, changes = joinFlushes(t.Flushes), slices.Compact(changes)
-	for i := 0; i+1 < len(changes); i++ {
-		switch p, n := (Period{changes[i], changes[i+1] - 1}), len(t.Complete); {
-		case !t.completeAt(p.From):
-		case n > 0 && t.Complete[n-1].To+1 == p.From:
-			t.Complete[n-1].To = p.To
-		default:
-			t.Complete = append(t.Complete, p)
-		}
+	return slices.Compact(changes)
+}
+
+// extend adds a later period.
+func extend(periods []Period, p Period) []Period {
+	if n := len(periods); n > 0 && periods[n-1].To+1 == p.From {
+		periods[n-1].To = p.To
+		return periods
 	}
-	return t
+	return append(periods, p)
 }
 
 func sortedKeys[V any](m map[object.NodeID]V) []object.NodeID { return slices.Sorted(maps.Keys(m)) }
 
 func (t *Timeline) add(r *Report) {
 	t.reports[r.Node], t.replicas, t.Flushes = r, append(t.replicas, r.Replicas...), append(t.Flushes, r.Flushes...)
-	t.Dropped = max(t.Dropped, r.Dropped)
+	t.Dropped, t.lost = max(t.Dropped, r.Dropped), append(t.lost, r.Lost...)
+	for _, p := range r.Placements {
+		i := slices.IndexFunc(t.placements, func(known placed) bool { return known.sameSets(p) })
+		if i < 0 {
+			i, t.placements = len(t.placements), append(t.placements, placed{Placement: p})
+		}
+		t.placements[i].periods = append(t.placements[i].periods, p.Period)
+	}
 	for _, id := range sortedKeys(r.Members) {
 		p := r.Members[id]
 		if seen, ok := t.members[id]; ok {
@@ -75,16 +115,26 @@ func (t *Timeline) add(r *Report) {
 	}
 }
 
-// completeAt reports whether the members that do not vouch for a time are too few to have acknowledged a write by themselves.
-func (t *Timeline) completeAt(at object.HLC) bool {
-	vouching, silent, replicas := 0, 0, 1
-	for _, id := range sortedKeys(t.members) {
-		switch {
+// verdict says whether the members that do not vouch for a time are too few to have acknowledged a write by themselves.
+type verdict int
+
+const (
+	incomplete      verdict = iota
+	completeByCount         // they are fewer than a majority of the replica count
+	completeBySets          // they are a majority of no replica set that any node has seen at that time
+)
+
+func (t *Timeline) judge(at object.HLC) verdict {
+	var silent []object.NodeID
+	vouching, replicas, allPlace := 0, 1, true
+	for _, id := range t.nodes {
+		switch r := t.reports[id]; {
 		case !t.members[id].Has(at):
-		case t.reports[id].vouches(at):
+		case r.vouches(at):
 			vouching++
+			allPlace = allPlace && r.PlacedSince != 0 && r.PlacedSince <= at // a node of release 0.7 may have seen a newer ring
 		default:
-			silent++
+			silent = append(silent, id)
 		}
 	}
 	for _, c := range t.replicas {
@@ -92,7 +142,22 @@ func (t *Timeline) completeAt(at object.HLC) bool {
 			replicas = c.N
 		}
 	}
-	return vouching > 0 && silent <= replicas/2
+	switch {
+	case vouching > 0 && len(silent) <= replicas/2:
+		return completeByCount
+	case vouching == 0 || !allPlace:
+		return incomplete
+	}
+	result := incomplete
+	for _, p := range t.placements {
+		if !slices.ContainsFunc(p.periods, func(seen Period) bool { return seen.Has(at) }) {
+			continue
+		}
+		if result = completeBySets; !p.tolerates(silent) {
+			return incomplete
+		}
+	}
+	return result
 }
 
 // OverlapMillis is how long before a backup its replay begins. A transaction can be committed a while after its cut.
@@ -103,10 +168,31 @@ const OverlapMillis = 60_000
 func (t *Timeline) Extends(taken Period) (Period, bool) {
 	for _, p := range t.Complete {
 		if p.From <= taken.From && taken.To < p.To {
-			return Period{max(p.From, taken.From.Add(-OverlapMillis)), p.To}, true
+			return Period{max(p.From, t.ReplayFrom(taken)), p.To}, true
 		}
 	}
 	return Period{}, false
+}
+
+// ReplayFrom returns the earliest cut that a backup replays. A replay begins after the segments that were lost before its backup.
+func (t *Timeline) ReplayFrom(taken Period) object.HLC {
+	from := taken.From.Add(-OverlapMillis)
+	for _, lost := range t.lost {
+		if lost.To < taken.From {
+			from = max(from, lost.To+1)
+		}
+	}
+	return from
+}
+
+// BeforeLoss returns how far a result of Extends gets without a segment that its node has reported as lost.
+func (t *Timeline) BeforeLoss(replayed Period) object.HLC {
+	for _, lost := range t.lost {
+		if lost.To >= replayed.From {
+			replayed.To = min(replayed.To, lost.From)
+		}
+	}
+	return replayed.To
 }
 
 // ByEra splits a period where the clock was set back, so that each part is a range of wall-clock time.
@@ -121,12 +207,13 @@ func (t *Timeline) ByEra(p Period) (parts []Period) {
 
 // BeganAfter reports whether the archive is sure never to continue a backup, because it was turned on later.
 func (t *Timeline) BeganAfter(taken Period) bool {
-	return len(t.Eras) > 0 && taken.From < t.Eras[0].From && !slices.ContainsFunc(sortedKeys(t.members), func(id object.NodeID) bool { return t.reports[id] == nil })
+	return len(t.Eras) > 0 && taken.From < t.Eras[0].From && !slices.ContainsFunc(t.nodes, func(id object.NodeID) bool { return t.reports[id] == nil })
 }
 
 // MayGrow reports whether later reports can extend the range of a backup.
 func (t *Timeline) MayGrow(taken Period) bool {
-	return !t.BeganAfter(taken) && (len(t.Complete) == 0 || t.Complete[len(t.Complete)-1].From <= taken.From)
+	broken := slices.ContainsFunc(t.lost, func(lost Period) bool { return lost.To >= taken.From })
+	return !broken && !t.BeganAfter(taken) && (len(t.Complete) == 0 || t.Complete[len(t.Complete)-1].From <= taken.From)
 }
 
 // Ranges returns the times that a backup reaches with the records up to end. A time is the first reading of a millisecond, and stands for
@@ -153,28 +240,35 @@ func Join(all []Period) (joined []Period) {
 	return joined
 }
 
-// needless returns how many segments of a node have only cuts before a time, by the node's report.
-func (t *Timeline) needless(node object.NodeID, from object.HLC) uint64 {
+// Needless returns how many segments of a node have only cuts before a time, by the node's report.
+func (t *Timeline) Needless(node object.NodeID, from object.HLC) uint64 {
 	if r := t.reports[node]; r != nil && r.Latest < from {
 		return r.Segments[node]
 	}
 	return 0
 }
 
+// skewMillis is more than the clocks of two members differ.
+const skewMillis = 10_000
+
 // Counts is Segments without the nodes that have uploaded no record from a time on. A prune may have deleted all their segments.
 func (t *Timeline) Counts(from object.HLC) map[object.NodeID]uint64 {
 	counts := map[object.NodeID]uint64{}
 	for _, node := range sortedKeys(t.Segments) {
-		if t.Segments[node] > t.needless(node, from) {
+		if t.Segments[node] > t.Needless(node, from) && (t.reports[node] != nil || !t.reliedBefore(node, from)) {
 			counts[node] = t.Segments[node]
 		}
 	}
 	return counts
 }
 
-// FirstKept is FirstNeeded, except that a report can prove a node's last segment needless too. REQUIRES: ofNode is not empty.
-func (t *Timeline) FirstKept(ofNode []Segment, from object.HLC) uint64 {
-	return max(FirstNeeded(ofNode, from), t.needless(ofNode[0].Node, from)+1)
+// reliedBefore reports whether a peer proves that all known segments of a node precede a time. A former member's own report is gone for
+// good once the repository was emptied.
+func (t *Timeline) reliedBefore(node object.NodeID, from object.HLC) bool {
+	return slices.ContainsFunc(sortedKeys(t.reports), func(id object.NodeID) bool {
+		r := t.reports[id]
+		return r.Segments[node] == t.Segments[node] && r.Relied[node] != 0 && r.Relied[node].Add(skewMillis) < from
+	})
 }
 
 // joinFlushes sorts the stamps of flushes, and joins those that probably belong to one command.

@@ -3,14 +3,11 @@ package repository
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup/archive"
-	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // The directories of the continuous backup.
@@ -21,10 +18,6 @@ const (
 
 // ringDir names the directory of a cluster, whose id may be any text.
 func ringDir(ring string) string { return sumOf([]byte(ring))[:16] }
-
-func reportKey(ring string, node object.NodeID) string {
-	return reportsDir + "/" + ringDir(ring) + "/" + hexID(node) + ".json"
-}
 
 func segmentKey(ring string, s archive.Segment) string {
 	return segmentsDir + "/" + ringDir(ring) + "/" + hexID(s.Node) + "/" + s.Name()
@@ -60,35 +53,6 @@ func (r *Repository) encryptedError() error {
 	return fmt.Errorf("the repository %s is encrypted: set backup.public-keys on all nodes", r.location)
 }
 
-// PutReport replaces the report of a node. It tries only once.
-func (r *Repository) PutReport(ctx context.Context, report *archive.Report) error {
-	text, err := seal(report)
-	if err != nil {
-		return err
-	}
-	return r.writeOnce(ctx, reportKey(report.Ring, report.Node), text)
-}
-
 func (r *Repository) writeOnce(ctx context.Context, key string, b []byte) error {
 	return r.failed("write", key, r.store.Put(ctx, key, int64(len(b)), bytes.NewReader(b)))
-}
-
-// Report returns the report of a node; nil if there is none.
-func (r *Repository) Report(ctx context.Context, ring string, node object.NodeID) (*archive.Report, error) {
-	report, err := r.readReport(ctx, reportKey(ring, node))
-	if errors.Is(err, objectstore.ErrAbsent) {
-		return nil, nil
-	}
-	return report, err
-}
-
-func (r *Repository) readReport(ctx context.Context, key string) (*archive.Report, error) {
-	report := archive.NewReport("", 0)
-	if err := r.readSealed(ctx, key, report); err != nil {
-		return nil, err
-	}
-	if reportKey(report.Ring, report.Node) != key {
-		return nil, &damageError{key, isDamaged}
-	}
-	return report, nil
 }

@@ -35,6 +35,10 @@ func (h hangingMount) List(context.Context, string) ([]objectstore.Entry, error)
 	return nil, h.wait()
 }
 
+func (h hangingMount) Walk(ctx context.Context, dir, after string, fn func(objectstore.Entry) bool) error {
+	return walkList(ctx, h, dir, after, fn)
+}
+
 func TestCallsEndWhileADirectoryHangs(t *testing.T) {
 	r := must(Create(t.Context(), t.TempDir(), Options{}))
 	s := r.store.(objectstore.Detached)
@@ -46,6 +50,7 @@ func TestCallsEndWhileADirectoryHangs(t *testing.T) {
 			"put":    func(ctx context.Context) error { return s.Put(ctx, "a", 1, strings.NewReader("x")) },
 			"read":   func(ctx context.Context) error { _, err := readOnce(ctx, s, "a"); return err },
 			"list":   func(ctx context.Context) error { _, err := s.List(ctx, "a"); return err },
+			"walk":   func(ctx context.Context) error { return s.Walk(ctx, "a", "", nil) },
 			"remove": func(ctx context.Context) error { return s.Remove(ctx, "a") },
 			"sweep":  func(ctx context.Context) error { return s.Sweep(ctx, "a", time.Now()) },
 		} {

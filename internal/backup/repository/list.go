@@ -30,18 +30,31 @@ func (s *stored) lists(key string) bool {
 
 // List returns all backups, oldest first.
 func (r *Repository) List(ctx context.Context) ([]Backup, error) {
+	marked, err := r.marks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r.listWith(ctx, marked)
+}
+
+// listWith is List for a caller that has the marks.
+func (r *Repository) listWith(ctx context.Context, marked map[string]bool) ([]Backup, error) {
 	all, err := r.scan(ctx, time.Now())
 	if err == nil {
-		err = r.noteDamage(ctx, all)
+		err = r.noteDamage(ctx, all, marked)
 	}
 	if err != nil {
 		return nil, err
 	}
+	return backupsOf(all), nil
+}
+
+func backupsOf(all []*stored) []Backup {
 	backups := make([]Backup, len(all))
 	for i, s := range all {
 		backups[i] = s.Backup
 	}
-	return backups, nil
+	return backups
 }
 
 // scan reads the records of all backups, oldest first. now decides which backups are running.
@@ -90,7 +103,7 @@ func (r *Repository) load(ctx context.Context, s *stored, now time.Time) error {
 	b.Damage = s.Damage
 	s.Backup = b
 	for _, e := range s.entries {
-		atWork := strings.HasSuffix(e.Key, runningSuffix) || len(s.entries) == 1 && path.Base(e.Key) == begunName
+		atWork := strings.HasSuffix(e.Key, runningSuffix) && !isRetired(e) || len(s.entries) == 1 && path.Base(e.Key) == begunName
 		s.busy = s.busy || atWork && now.Sub(e.Modified) < lease
 	}
 	s.Running = s.busy && !s.Finished
@@ -110,10 +123,9 @@ func (r *Repository) marks(ctx context.Context) (map[string]bool, error) {
 }
 
 // noteDamage sets Damage in the finished backups that have a marked file.
-func (r *Repository) noteDamage(ctx context.Context, all []*stored) error {
-	marked, err := r.marks(ctx)
-	if err != nil || len(marked) == 0 {
-		return err
+func (r *Repository) noteDamage(ctx context.Context, all []*stored, marked map[string]bool) error {
+	if len(marked) == 0 {
+		return nil
 	}
 	return each(ctx, all, func(ctx context.Context, s *stored) error {
 		for i := 0; s.Finished && i < len(s.Members); i++ {

@@ -3,10 +3,12 @@ package repository
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/internal/objectstore"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -20,18 +22,20 @@ const (
 // marker is a key that shows other processes that its owner is alive.
 type marker struct {
 	repo *Repository
-	key  string
+	name func(writes int) string // returns the key after so many writes
 	stop context.CancelFunc
 	done sync.WaitGroup
 
 	mu      sync.Mutex
+	writes  int
+	keys    []string  // that may exist, oldest first
 	renewed time.Time // when the last successful write began
 	lapsed  bool      // others may have taken the owner for dead
 }
 
 // mark writes a marker, and keeps writing it until release. A failed write shows in held.
-func (r *Repository) mark(ctx context.Context, key string) (*marker, error) {
-	m := &marker{repo: r, key: key, renewed: time.Now()}
+func (r *Repository) mark(ctx context.Context, name func(writes int) string) (*marker, error) {
+	m := &marker{repo: r, name: name, renewed: time.Now()}
 	if err := m.renew(ctx); err != nil {
 		return nil, err
 	}
@@ -46,7 +50,11 @@ func (r *Repository) mark(ctx context.Context, key string) (*marker, error) {
 
 func (m *marker) renew(ctx context.Context) error {
 	began := time.Now()
-	if err := m.repo.write(ctx, m.key, []byte(began.UTC().Format(time.RFC3339Nano)+"\n")); err != nil {
+	key, former := m.next()
+	for _, key := range former {
+		_ = m.repo.retire(ctx, key) // or it expires
+	}
+	if err := m.repo.write(ctx, key, []byte(began.UTC().Format(time.RFC3339Nano)+"\n")); err != nil {
 		return err
 	}
 	m.mu.Lock()
@@ -54,6 +62,20 @@ func (m *marker) renew(ctx context.Context) error {
 	m.lapsed = m.lapsed || time.Since(m.renewed) >= lease/2
 	m.renewed = began
 	return nil
+}
+
+// next returns the key of the next write. It returns the former keys once they have expired, so that no listing misses the marker.
+func (m *marker) next() (key string, former []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	key = m.name(m.writes)
+	if !slices.Contains(m.keys, key) {
+		m.keys = append(m.keys, key)
+	}
+	if m.writes++; m.writes%maxVersions == maxVersions/2 {
+		former, m.keys = m.keys[:len(m.keys)-1], []string{key}
+	}
+	return key, former
 }
 
 // held returns until when the owner may rely on the marker. It is in the past if the marker has ever lapsed.
@@ -72,7 +94,23 @@ func (m *marker) release(ctx context.Context) {
 	m.done.Wait()
 	ctx, cancel := afterwards(ctx)
 	defer cancel()
-	_ = m.repo.remove(ctx, m.key)
+	for _, key := range m.keys {
+		_ = m.repo.retire(ctx, key)
+	}
+}
+
+// retired is the content of a marker that could not be deleted. No other marker has its size, so a listing is enough to tell.
+const retired = "ended\n"
+
+func isRetired(e objectstore.Entry) bool { return e.Size == int64(len(retired)) }
+
+// retire deletes a marker. If the bucket refuses that, it overwrites the marker, so that nobody waits for it.
+func (r *Repository) retire(ctx context.Context, key string) error {
+	err := r.remove(ctx, key)
+	if err == nil || objectstore.IsTransient(err) {
+		return err
+	}
+	return r.write(ctx, key, []byte(retired))
 }
 
 // prunes returns the markers of prunes, and when each was written.
@@ -80,7 +118,7 @@ func (r *Repository) prunes(ctx context.Context) (map[string]time.Time, error) {
 	entries, err := r.list(ctx, prunesDir)
 	all := map[string]time.Time{}
 	for _, e := range entries {
-		if goodID.MatchString(strings.TrimPrefix(e.Key, prunesDir+"/")) {
+		if goodID.MatchString(strings.TrimPrefix(e.Key, prunesDir+"/")) && !isRetired(e) {
 			all[e.Key] = e.Modified
 		}
 	}
@@ -91,8 +129,8 @@ func (r *Repository) prunes(ctx context.Context) (map[string]time.Time, error) {
 func (r *Repository) awaitPrunes(ctx context.Context) error {
 	waiting, err := r.prunes(ctx)
 	changed := time.Now()
-	for err == nil && len(waiting) > 0 {
-		if err := sleep.For(ctx, 250*time.Millisecond); err != nil {
+	for pause := 250 * time.Millisecond; err == nil && len(waiting) > 0; pause = min(pause*5/4, beat/3) {
+		if err := sleep.For(ctx, pause); err != nil {
 			return err
 		}
 		asked := time.Now()
@@ -108,7 +146,7 @@ func (r *Repository) awaitPrunes(ctx context.Context) error {
 				waiting[key], changed = written, time.Now()
 			case asked.Sub(changed) >= lease:
 				delete(waiting, key)
-				err = errors.Join(err, r.remove(ctx, key))
+				err = errors.Join(err, r.retire(ctx, key))
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -59,6 +60,26 @@ func (m *memory) List(ctx context.Context, dir string) (all []objectstore.Entry,
 		}
 	}
 	return all, ctx.Err()
+}
+
+// walkList implements Walk by a store's List.
+func walkList(ctx context.Context, s objectstore.Store, dir, after string, fn func(objectstore.Entry) bool) error {
+	all, err := s.List(ctx, dir)
+	slices.SortFunc(all, func(a, b objectstore.Entry) int { return strings.Compare(a.Key, b.Key) })
+	for _, e := range all {
+		if e.Key > after && !fn(e) {
+			break
+		}
+	}
+	return err
+}
+
+func (m *memory) Walk(ctx context.Context, dir, after string, fn func(objectstore.Entry) bool) error {
+	return walkList(ctx, m, dir, after, fn)
+}
+
+func (h hooked) Walk(ctx context.Context, dir, after string, fn func(objectstore.Entry) bool) error {
+	return walkList(ctx, h, dir, after, fn)
 }
 
 func (m *memory) Remove(_ context.Context, key string) error {

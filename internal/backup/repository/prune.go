@@ -17,7 +17,7 @@ import (
 // Policy says which finished backups a prune deletes. With both Keep and OlderThan, a backup is deleted only if both allow it.
 type Policy struct {
 	Keep      int           // how many of the newest backups of each ring stay; 0: not set
-	OlderThan time.Duration // 0: not set
+	OlderThan time.Duration // 0: not set. A backup also stays if a restore to a time within this age needs it
 	Names     []string      // as for Find; they are deleted whatever the other fields say
 	DryRun    bool          // change nothing
 }
@@ -27,6 +27,13 @@ type Pruned struct {
 	Deleted, Kept []Backup // oldest first
 	Files         int      // that were deleted
 	Bytes         int64
+	Earliest      []Earliest // of each cluster that still has a range
+}
+
+// Earliest is the first time of a cluster that the kept backups can restore.
+type Earliest struct {
+	Backup Backup
+	Time   time.Time
 }
 
 // ErrBusy is what errors.Is finds if another prune is running.
@@ -34,41 +41,66 @@ var ErrBusy = errors.New("another prune is running")
 
 // Prune deletes the backups that a policy selects, the unfinished backups that are not running, and the files and segments that no other backup needs.
 func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
+	var plan prunePlan
+	var err error
 	if p.DryRun {
-		plan, err := r.planPrune(ctx, p, time.Now())
-		return plan.Pruned, err
+		plan, err = r.planPrune(ctx, p, time.Now())
+	} else {
+		plan, err = r.pruneBackups(ctx, p)
 	}
-	own, err := r.mark(ctx, prunesDir+"/"+newID())
 	if err != nil {
 		return Pruned{}, err
+	}
+	// No present or future backup needs the rest. It can take hours, so it holds no marker, and no backup waits for it.
+	for _, unused := range plan.segments {
+		if err := r.pruneSegments(ctx, &plan, unused, p.DryRun); err != nil {
+			return Pruned{}, err
+		}
+	}
+	if !p.DryRun {
+		err = each(ctx, plan.reports, r.remove)
+	}
+	return plan.Pruned, err
+}
+
+// pruneBackups carries out the phases of a plan, while no other prune and no new upload runs.
+func (r *Repository) pruneBackups(ctx context.Context, p Policy) (plan prunePlan, _ error) {
+	ownKey := prunesDir + "/" + newID()
+	own, err := r.mark(ctx, func(int) string { return ownKey }) // a waiting backup would take a new key for a later prune
+	if err != nil {
+		return plan, err
 	}
 	defer own.release(ctx)
 	all, err := r.prunes(ctx)
 	if err != nil {
-		return Pruned{}, err
+		return plan, err
 	}
-	now, ok := all[own.key]
+	now, ok := all[ownKey]
 	if !ok {
-		return Pruned{}, fmt.Errorf("%s does not list a file that was just written, so a prune is not safe there", r.location)
+		return plan, fmt.Errorf("%s does not list a file that was just written, so a prune is not safe there", r.location)
 	}
 	for key, written := range all {
-		if key != own.key && now.Sub(written) < lease {
-			return Pruned{}, fmt.Errorf("%w in %s: try again when it ends, or 2 minutes after it was killed", ErrBusy, r.location)
+		if key != ownKey && now.Sub(written) < lease {
+			return plan, fmt.Errorf("%w in %s: try again when it ends, or 2 minutes after it was killed", ErrBusy, r.location)
 		}
 	}
-	plan, err := r.planPrune(ctx, p, now)
-	if err != nil {
-		return Pruned{}, err
+	if plan, err = r.planPrune(ctx, p, now); err != nil {
+		return plan, err
 	}
 	for _, keys := range plan.phases {
 		if err := each(ctx, keys, func(ctx context.Context, key string) error { return r.removeHeld(ctx, key, own) }); err != nil {
-			return Pruned{}, err
+			return plan, err
 		}
 	}
 	if slices.ContainsFunc(plan.Kept, func(b Backup) bool { return b.Running }) {
-		return plan.Pruned, nil // its uploads cannot be told from interrupted uploads
+		return plan, nil // its uploads cannot be told from interrupted uploads
 	}
-	return plan.Pruned, r.failed("delete interrupted uploads in", filesDir, objectstore.Retry(ctx, func() error { return r.store.Sweep(ctx, filesDir+"/", now.Add(-lease)) }))
+	for _, dir := range []string{filesDir, segmentsDir} { // if a server reports no age, a node may have to repeat the upload of a segment
+		if err := objectstore.Retry(ctx, func() error { return r.store.Sweep(ctx, dir+"/", now.Add(-lease)) }); err != nil {
+			return plan, r.failed("delete interrupted uploads in", dir, err)
+		}
+	}
+	return plan, nil
 }
 
 // removeHeld deletes a key, unless a backup may have stopped waiting for this prune.
@@ -86,6 +118,9 @@ func (r *Repository) removeHeld(ctx context.Context, key string, own *marker) er
 type prunePlan struct {
 	Pruned
 	phases [5][]string // keys; a phase begins when the phase before is complete
+
+	segments []unusedSegments
+	reports  []string // keys
 }
 
 const (
@@ -98,13 +133,21 @@ const (
 
 func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (plan prunePlan, err error) {
 	all, err := r.scan(ctx, now)
+	if err != nil {
+		return plan, err
+	}
+	marked, err := r.marks(ctx)
 	if err == nil {
-		err = r.noteDamage(ctx, all)
+		err = r.noteDamage(ctx, all, marked)
 	}
 	if err != nil {
 		return plan, err
 	}
-	doomed, named := p.selects(all, now), map[*stored]bool{}
+	archives, _, err := r.archives(ctx, backupsOf(all))
+	if err != nil {
+		return plan, err
+	}
+	doomed, named, reaching := p.selects(all, now), map[*stored]bool{}, p.reaching(archives, now)
 	for _, name := range p.Names {
 		s, err := r.find(all, name)
 		if err != nil {
@@ -122,7 +165,7 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 			return plan, fmt.Errorf("nothing was deleted, because %s lists %s but does not return it: run the prune again. Name %s to delete that backup",
 				r.location, key, s.Ref())
 		}
-		if doomed[s] || named[s] {
+		if doomed[s] && !reaching[s.Ref()] || named[s] {
 			plan.addBackup(s)
 			continue
 		}
@@ -133,10 +176,46 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 			return plan, err
 		}
 	}
-	if err := r.addUnusedSegments(ctx, &plan, used, now); err != nil {
+	for _, a := range archives {
+		plan.addEarliest(a)
+		if err := r.addUnusedSegments(ctx, &plan, a, now); err != nil {
+			return plan, err
+		}
+		if err := r.addUsedMarks(ctx, &plan, a.Ring, marked, used); err != nil {
+			return plan, err
+		}
+	}
+	if err := r.addOldReports(ctx, &plan); err != nil {
 		return plan, err
 	}
-	return plan, r.addUnused(ctx, &plan, used)
+	return plan, r.addUnused(ctx, &plan, used, marked)
+}
+
+// reaching returns the refs of the backups that the times within OlderThan need: of each cluster, back to the newest backup before that age.
+func (p Policy) reaching(archives []*Archive, now time.Time) map[string]bool {
+	refs, start := map[string]bool{}, now.Add(-p.OlderThan)
+	for i := 0; i < len(archives) && p.OlderThan > 0; i++ {
+		a := archives[i]
+		for _, b := range slices.Backward(a.Bases) {
+			late := a.Live && slices.Contains(a.growing, b.Taken) // its nodes may still report these times
+			if b.end.Time().Before(start) && !late {
+				continue
+			}
+			if refs[b.Ref()] = true; TimeOf(b.Taken.To).Before(start) {
+				break
+			}
+		}
+	}
+	return refs
+}
+
+func (plan *prunePlan) addEarliest(a *Archive) {
+	for _, b := range a.Bases {
+		if len(b.Ranges) > 0 && slices.ContainsFunc(plan.Kept, func(kept Backup) bool { return kept.Ref() == b.Ref() }) {
+			plan.Earliest = append(plan.Earliest, Earliest{b.Backup, TimeOf(b.Ranges[0].From)})
+			return
+		}
+	}
 }
 
 // selects returns the backups that the policy deletes, apart from its names. all is sorted, oldest first.
@@ -209,7 +288,7 @@ func (s *stored) nodes() (all []object.NodeID) {
 }
 
 // addUnused adds the files that are not used, and their marks.
-func (r *Repository) addUnused(ctx context.Context, plan *prunePlan, used map[string]bool) error {
+func (r *Repository) addUnused(ctx context.Context, plan *prunePlan, used, marked map[string]bool) error {
 	sizes, err := r.files(ctx)
 	if err != nil {
 		return err
@@ -220,11 +299,10 @@ func (r *Repository) addUnused(ctx context.Context, plan *prunePlan, used map[st
 			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+size
 		}
 	}
-	marked, err := r.marks(ctx)
 	for sum := range marked {
 		if !used[sum] {
 			plan.phases[phaseMarks] = append(plan.phases[phaseMarks], damagedDir+"/"+sum)
 		}
 	}
-	return err
+	return nil
 }

@@ -128,7 +128,7 @@ func TestPruneDies(t *testing.T) {
 			save(t, r, record("a", "new", 1), "z")
 			var removes atomic.Int64
 			_, err := r.with(func(op, _ string) error {
-				if op == "remove" && removes.Add(1) > survived {
+				if op == "remove" && removes.Add(1) > survived || op == "put" && removes.Load() > survived {
 					return errors.New("killed")
 				}
 				return nil

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup/archive"
 	"github.com/rondokv/rondo/internal/backup/moment"
-	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // Point says which records take a backup to a later time. All nodes of a restore get the same Point.
@@ -41,6 +39,7 @@ type Archive struct {
 	Live bool
 
 	growing  []archive.Period // Backup.Taken of the backups whose ranges may grow
+	reports  []*archive.Report
 	timeline *archive.Timeline
 }
 
@@ -64,43 +63,46 @@ func (a *Archive) Flushes(p archive.Period) []archive.Flush {
 	return slices.DeleteFunc(slices.Clone(a.timeline.Flushes), func(f archive.Flush) bool { return !p.Has(f.From.Add(0)) })
 }
 
-func (a *Archive) ends() (points []Point) {
+// replayedFrom returns the earliest cut that a base replays; archive.Forever if there is no base.
+func (a *Archive) replayedFrom() object.HLC {
+	from := archive.Forever
 	for _, b := range a.Bases {
-		points = append(points, b.end)
+		from = min(from, b.end.Replayed.From)
 	}
-	return points
+	return from
 }
 
 // liveFor is how long the open report of a node counts as a sign of life.
 const liveFor = time.Minute
 
-var goodReportKey = regexp.MustCompile(`^` + reportsDir + `/[0-9a-f]{16}/[0-9a-f]{16}\.json$`)
-
 // archives reads all reports, and finds the bases among some backups. A node with a damaged report counts as silent.
-func (r *Repository) archives(ctx context.Context, backups []Backup) (all []*Archive, damages []Damage, _ error) {
-	entries, err := r.list(ctx, reportsDir)
+func (r *Repository) archives(ctx context.Context, backups []Backup) ([]*Archive, []Damage, error) {
+	return r.archivesIn(ctx, reportsDir, backups)
+}
+
+func (r *Repository) archivesIn(ctx context.Context, dir string, backups []Backup) (all []*Archive, damages []Damage, _ error) {
+	nodes, err := r.listReports(ctx, dir, false)
 	if err != nil {
 		return nil, nil, err
 	}
 	var mu sync.Mutex
 	reports, reported, live := map[string][]*archive.Report{}, map[string]time.Time{}, map[string]bool{}
-	entries = slices.DeleteFunc(entries, func(e objectstore.Entry) bool { return !goodReportKey.MatchString(e.Key) })
-	err = each(ctx, entries, func(ctx context.Context, e objectstore.Entry) error {
-		report, err := r.readReport(ctx, e.Key)
+	err = each(ctx, nodes, func(ctx context.Context, k *reportKeys) error {
+		report, written, err := r.newestReport(ctx, k)
 		mu.Lock()
 		defer mu.Unlock()
-		if errors.Is(err, ErrDamaged) {
-			ofOthers := func(b Backup) bool { return !strings.HasPrefix(e.Key, reportsDir+"/"+ringDir(b.Ring)) }
+		if damage, ok := errors.AsType[*damageError](err); ok {
+			ofOthers := func(b Backup) bool { return !strings.HasPrefix(damage.key, reportsDir+"/"+ringDir(b.Ring)) }
 			if affected := slices.DeleteFunc(slices.Clone(backups), ofOthers); len(affected) > 0 {
-				damages = append(damages, Damage{e.Key, isDamaged, affected})
+				damages = append(damages, Damage{damage.key, isDamaged, affected})
 			}
 			return nil
 		} else if err != nil {
 			return err
 		}
-		live[report.Ring] = live[report.Ring] || report.Open && time.Since(e.Modified) < liveFor
-		if reports[report.Ring] = append(reports[report.Ring], report); e.Modified.After(reported[report.Ring]) {
-			reported[report.Ring] = e.Modified
+		live[report.Ring] = live[report.Ring] || report.Open && time.Since(written) < liveFor
+		if reports[report.Ring] = append(reports[report.Ring], report); written.After(reported[report.Ring]) {
+			reported[report.Ring] = written
 		}
 		return nil
 	})
@@ -108,7 +110,7 @@ func (r *Repository) archives(ctx context.Context, backups []Backup) (all []*Arc
 		return nil, nil, err
 	}
 	for _, ring := range slices.Sorted(maps.Keys(reports)) {
-		a := &Archive{Ring: ring, Reported: reported[ring], Live: live[ring], timeline: archive.NewTimeline(reports[ring])}
+		a := &Archive{Ring: ring, Reported: reported[ring], Live: live[ring], reports: reports[ring], timeline: archive.NewTimeline(reports[ring])}
 		for _, b := range backups {
 			a.add(b)
 		}
@@ -139,21 +141,16 @@ func (r *Repository) Archives(ctx context.Context, backups []Backup) ([]*Archive
 	}
 	all, _, err := r.archives(ctx, backups)
 	for _, a := range all {
-		listed, err := r.segmentsFor(ctx, a.Ring, a.ends()...)
+		gaps, err := r.gaps(ctx, a, marked)
 		if err != nil {
 			return nil, err
 		}
-		damaged := map[segmentNumber]error{}
-		for _, s := range listed {
-			if marked[s.Sum] {
-				damaged[segmentNumber{s.Node, s.Number}] = ErrDamaged
-			}
-		}
-		listed = withoutDamaged(listed, damaged)
 		for i, b := range a.Bases {
 			end := b.end.Replayed.To
-			for _, gap := range archive.Gaps(listed, b.end.Counts, b.end.Replayed) {
-				end = min(end, gap.Until)
+			for _, gap := range gaps {
+				if gap.Affects(b.end.Counts, b.end.Replayed) {
+					end = min(end, gap.Until)
+				}
 			}
 			a.Bases[i].Ranges = a.timeline.Ranges(b.Taken, end)
 			a.Growing = a.Growing && (end == b.end.Replayed.To || i+1 < len(a.Bases))
@@ -243,7 +240,7 @@ func (a *Archive) whyEnded(p archive.Period) string {
 
 // outsideError explains why no archive has a time.
 func (r *Repository) outsideError(at time.Time, archives []*Archive, damages []Damage) error {
-	lines, ended, pending := "", "", false
+	lines, ended, pending, stalled := "", "", false, false
 	for _, a := range archives {
 		var end time.Time
 		for _, p := range a.Ranges() {
@@ -253,7 +250,9 @@ func (r *Repository) outsideError(at time.Time, archives []*Archive, damages []D
 			}
 		}
 		earlier := func(taken archive.Period) bool { return at.IsZero() || TimeOf(taken.To).Before(at) }
-		pending = pending || a.Live && !at.Before(end) && slices.ContainsFunc(a.growing, earlier)
+		if a.Live && !at.Before(end) && slices.ContainsFunc(a.growing, earlier) {
+			pending, stalled = true, !end.IsZero() && a.Reported.Sub(end) > liveFor
+		}
 	}
 	why := "it is outside the restorable ranges"
 	switch {
@@ -261,8 +260,10 @@ func (r *Repository) outsideError(at time.Time, archives []*Archive, damages []D
 		why += ", and " + damages[0].Key + " " + isDamaged
 	case time.Until(at) > time.Second && lines != "":
 		why += ", and in the future"
+	case stalled:
+		why = "it is not uploaded yet, because most replicas of some keys are down or fail to upload. See rondo status"
 	case pending:
-		why = "it is not uploaded yet. Try again in a few seconds, and see rondo status"
+		why = "it is not uploaded yet. Try again in a few seconds, or in half a minute if the cluster is idle, and see rondo status"
 	case ended != "":
 		why += ". The previous range has ended because " + ended + ". A new range begins only at a backup"
 	case lines == "":

@@ -2,13 +2,12 @@ package repository
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,38 +19,24 @@ import (
 	"github.com/rondokv/rondo/internal/objectstore"
 )
 
-// listSegments returns the segments of a cluster, in the order of archive.Compare. It lists them only once, since they may be a million.
-func (r *Repository) listSegments(ctx context.Context, ring string) ([]archive.Segment, error) {
-	dir := segmentsDir + "/" + ringDir(ring)
-	entries, err := r.listOnce(ctx, dir)
-	listed := make([]archive.Segment, 0, len(entries))
-	for _, e := range entries {
-		node, name, _ := strings.Cut(strings.TrimPrefix(e.Key, dir+"/"), "/")
-		id, _ := strconv.ParseUint(node, 16, 64)
-		if s, ok := archive.ParseName(object.NodeID(id), name); ok && hexID(s.Node) == node && goodSum.MatchString(s.Sum) {
-			s.Bytes, s.StoredMillis = e.Size, e.Modified.UnixMilli()
-			listed = append(listed, s)
-		}
-	}
-	slices.SortFunc(listed, archive.Compare)
-	return listed, err
-}
-
-// segmentsFor is listSegments, with a second listing if a point lacks a segment.
-func (r *Repository) segmentsFor(ctx context.Context, ring string, points ...Point) ([]archive.Segment, error) {
-	listed, err := r.listSegments(ctx, ring)
-	if err != nil || !slices.ContainsFunc(points, func(p Point) bool { return len(archive.Gaps(listed, p.Counts, p.Replayed)) > 0 }) {
-		return listed, err
-	}
-	again, err := r.listSegments(ctx, ring)
-	listed = append(listed, again...)
-	slices.SortFunc(listed, archive.Compare)
-	return slices.CompactFunc(listed, func(a, b archive.Segment) bool { return archive.Compare(a, b) == 0 }), err
-}
-
 // Segments returns the segments that take a backup to a point. It fails if a segment is missing.
 func (r *Repository) Segments(ctx context.Context, b Backup, p Point) ([]archive.Segment, error) {
-	listed, err := r.segmentsFor(ctx, b.Ring, p)
+	var mu sync.Mutex
+	var listed []archive.Segment
+	err := each(ctx, r.streams(b.Ring, p.Counts), func(ctx context.Context, st stream) error {
+		first, err := st.firstNeeded(ctx, p.Replayed.From)
+		if err != nil {
+			return err
+		}
+		return st.list(ctx, first, func(s archive.Segment) error {
+			mu.Lock()
+			defer mu.Unlock()
+			if listed = append(listed, s); s.Number > st.count || s.Until >= p.Replayed.To { // its name proves that the rest is needless
+				return errEnough
+			}
+			return nil
+		})
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -145,32 +130,59 @@ func (r *Repository) readSegment(ctx context.Context, ring string, s archive.Seg
 // unclaimedAge is how long a segment stays without a backup. A backup that begins during the prune replays archive.OverlapMillis of the past.
 const unclaimedAge = 5 * time.Minute
 
-// addUnusedSegments adds the segments that no kept or future backup replays. It adds the other segments to used, if they are marked.
-func (r *Repository) addUnusedSegments(ctx context.Context, plan *prunePlan, used map[string]bool, now time.Time) error {
-	marked, err := r.marks(ctx)
-	if err != nil {
-		return err
-	}
-	archives, _, err := r.archives(ctx, plan.Kept)
-	for _, a := range archives {
-		listed, err := r.listSegments(ctx, a.Ring) // an omitted segment only makes the prune keep more
-		if err != nil {
-			return err
+// unusedSegments are the segments of a node that no kept or future backup replays.
+type unusedSegments struct {
+	stream
+	firstKept    uint64
+	storedBefore time.Time // zero: any time
+}
+
+// firstKept is firstNeeded, except that a report can prove a node's last segment needless too.
+func (a *Archive) firstKept(ctx context.Context, st stream, from object.HLC) (uint64, error) {
+	first, err := st.firstNeeded(ctx, from)
+	return max(first, a.timeline.Needless(st.node, from)+1), err
+}
+
+func (r *Repository) addUnusedSegments(ctx context.Context, plan *prunePlan, a *Archive, now time.Time) error {
+	nodes, err := r.listedNodes(ctx, a.Ring) // an omitted segment only makes the prune keep more
+	from := a.neededFrom(plan.Kept)
+	for i := 0; i < len(nodes) && err == nil; i++ {
+		unused := unusedSegments{stream: stream{r, a.Ring, nodes[i], a.timeline.Segments[nodes[i]]}}
+		if unused.firstKept, err = a.firstKept(ctx, unused.stream, from); from == archive.Forever {
+			unused.storedBefore = now.Add(-unclaimedAge)
 		}
-		from := a.neededFrom(plan.Kept)
-		for ofNode := range archive.ByNode(listed) {
-			first := a.timeline.FirstKept(ofNode, from)
-			for _, s := range ofNode {
-				if s.Number < first && (from != archive.Forever || now.Sub(time.UnixMilli(s.StoredMillis)) > unclaimedAge) {
-					plan.phases[phaseFiles] = append(plan.phases[phaseFiles], segmentKey(a.Ring, s))
-					plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+s.Bytes
-				} else if marked[s.Sum] {
-					used[s.Sum] = true
-				}
-			}
-		}
+		plan.segments = append(plan.segments, unused)
 	}
 	return err
+}
+
+// addUsedMarks adds the marked segments of a cluster to used, unless the plan deletes them.
+func (r *Repository) addUsedMarks(ctx context.Context, plan *prunePlan, ring string, marked, used map[string]bool) error {
+	damaged, err := r.markedSegments(ctx, ring, marked)
+	for _, s := range damaged {
+		keeps := func(u unusedSegments) bool { return u.ring == ring && u.node == s.Node && s.Number >= u.firstKept }
+		used[s.Sum] = used[s.Sum] || slices.ContainsFunc(plan.segments, keeps)
+	}
+	return err
+}
+
+// pruneSegments counts and deletes unused segments, page by page.
+func (r *Repository) pruneSegments(ctx context.Context, plan *prunePlan, u unusedSegments, dryRun bool) error {
+	list := func(fn func(archive.Segment) error) error {
+		return u.listOnce(ctx, 1, func(s archive.Segment) error {
+			if s.Number >= u.firstKept || !u.storedBefore.IsZero() && s.StoredMillis >= u.storedBefore.UnixMilli() {
+				return errEnough
+			}
+			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+s.Bytes
+			return fn(s)
+		})
+	}
+	return inBatches(list, func(batch []archive.Segment) error {
+		if dryRun {
+			return nil
+		}
+		return each(ctx, batch, func(ctx context.Context, s archive.Segment) error { return r.remove(ctx, segmentKey(u.ring, s)) })
+	})
 }
 
 // neededFrom returns the earliest cut that one of some backups may replay; archive.Forever if there is none. kept is sorted, oldest first.
@@ -197,38 +209,22 @@ func (r *Repository) verifySegments(ctx context.Context, v *Verified, progress *
 	}
 	archives, damages, err := r.archives(ctx, v.Backups)
 	v.Damages = append(v.Damages, damages...)
-	for _, a := range archives {
-		listed, err := r.segmentsFor(ctx, a.Ring, a.ends()...)
-		if err != nil {
+	for _, a := range slices.DeleteFunc(archives, func(a *Archive) bool { return len(a.Bases) == 0 }) {
+		check := segmentCheck{archive: a, marked: marked, progress: progress, firsts: map[stream]uint64{}, damages: map[segmentNumber]error{}}
+		for _, st := range r.streams(a.Ring, a.timeline.Segments) {
+			if err := check.count(ctx, st, v); err != nil {
+				return nil, err
+			}
+		}
+		for st, first := range check.firsts {
+			if err := check.read(ctx, st, first); err != nil {
+				return nil, err
+			}
+		}
+		if err := r.reportGaps(ctx, v, &check); err != nil {
 			return nil, err
 		}
-		needed := a.needed(listed)
-		for _, s := range needed {
-			v.Files, v.Bytes, progress.all = v.Files+1, v.Bytes+s.Bytes, progress.all+s.Bytes
-		}
-		var mu sync.Mutex
-		found := map[segmentNumber]error{}
-		err = each(ctx, needed, func(ctx context.Context, s archive.Segment) error {
-			_, err := r.fetchSegment(ctx, a.Bases[0].Backup, s)
-			if progress.add(s.Bytes); err != nil && !errors.Is(err, ErrDamaged) {
-				return err
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				found[segmentNumber{s.Node, s.Number}] = err
-			}
-			if marked[s.Sum] != (err != nil) {
-				changed = append(changed, &use{file: storedFile{name: s.Sum}, damage: err})
-			}
-			return nil
-		})
-		if err == nil {
-			err = r.reportGaps(ctx, v, a, listed, found)
-		}
-		if err != nil {
-			return nil, err
-		}
+		changed = append(changed, check.changed...)
 	}
 	return changed, err
 }
@@ -239,44 +235,70 @@ type segmentNumber struct {
 	number uint64
 }
 
-func withoutDamaged(listed []archive.Segment, damaged map[segmentNumber]error) []archive.Segment {
-	return slices.DeleteFunc(listed, func(s archive.Segment) bool { return damaged[segmentNumber{s.Node, s.Number}] != nil })
+// segmentCheck verifies the segments of one archive.
+type segmentCheck struct {
+	archive  *Archive
+	marked   map[string]bool
+	progress *meter
+
+	firsts  map[stream]uint64 // the first segment to read
+	gaps    []archive.Gap
+	damages map[segmentNumber]error
+	changed []*use
 }
 
-// needed returns the segments from the earliest replay on.
-func (a *Archive) needed(listed []archive.Segment) (needed []archive.Segment) {
-	for ofNode := range archive.ByNode(listed) {
-		for _, b := range a.Bases[:min(len(a.Bases), 1)] {
-			first := a.timeline.FirstKept(ofNode, b.end.Replayed.From)
-			needed = append(needed, slices.DeleteFunc(slices.Clone(ofNode), func(s archive.Segment) bool { return s.Number < first })...)
-		}
+// count adds the segments of a node to the totals, so that the progress has its end from the start.
+func (c *segmentCheck) count(ctx context.Context, st stream, v *Verified) (err error) {
+	if c.firsts[st], err = c.archive.firstKept(ctx, st, c.archive.replayedFrom()); err != nil {
+		return err
 	}
-	return needed
+	return st.listOnce(ctx, c.firsts[st], func(s archive.Segment) error {
+		v.Files, v.Bytes, c.progress.all = v.Files+1, v.Bytes+s.Bytes, c.progress.all+s.Bytes
+		return nil
+	})
+}
+
+// read verifies the segments of a node, page by page.
+func (c *segmentCheck) read(ctx context.Context, st stream, first uint64) error {
+	var mu sync.Mutex
+	finder := archive.GapFinder{Node: st.node, Next: first}
+	list := func(fn func(archive.Segment) error) error { return st.list(ctx, first, fn) }
+	err := inBatches(list, func(batch []archive.Segment) error {
+		err := each(ctx, batch, func(ctx context.Context, s archive.Segment) error {
+			_, err := st.repo.fetchSegment(ctx, c.archive.Bases[0].Backup, s)
+			if c.progress.add(s.Bytes); err != nil && !errors.Is(err, ErrDamaged) {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				c.damages[segmentNumber{s.Node, s.Number}] = err
+			}
+			if c.marked[s.Sum] != (err != nil) {
+				c.changed = append(c.changed, &use{file: storedFile{name: s.Sum}, damage: err})
+			}
+			return nil
+		})
+		for _, s := range batch {
+			finder.Add(s, c.damages[segmentNumber{s.Node, s.Number}] != nil)
+		}
+		return err
+	})
+	c.gaps = append(c.gaps, finder.End(st.count)...)
+	return err
 }
 
 // reportGaps adds the damaged and the missing segments to v. The backups themselves are whole, so they get no Damage.
-func (r *Repository) reportGaps(ctx context.Context, v *Verified, a *Archive, listed []archive.Segment, damaged map[segmentNumber]error) error {
-	uses := map[string]*use{}
-	add := func(b Backup, damage error) {
-		if uses[damage.Error()] == nil {
-			uses[damage.Error()] = &use{damage: damage}
-		}
-		uses[damage.Error()].backups = append(uses[damage.Error()].backups, &stored{Backup: b})
-	}
-	for _, b := range a.Bases {
-		for _, gap := range archive.Gaps(listed, b.end.Counts, b.end.Replayed) {
-			add(b.Backup, &damageError{fmt.Sprintf("%s/%s/%s/%012d-*", segmentsDir, ringDir(a.Ring), hexID(gap.Node), gap.Number), isMissing})
-		}
-		for ofNode := range archive.ByNode(listed) {
-			first := a.timeline.FirstKept(ofNode, b.end.Replayed.From)
-			for s, damage := range damaged {
-				if s.node == ofNode[0].Node && s.number >= first {
-					add(b.Backup, damage)
-				}
+func (r *Repository) reportGaps(ctx context.Context, v *Verified, c *segmentCheck) error {
+	for _, gap := range c.gaps {
+		damage := c.damages[segmentNumber{gap.Node, gap.Number}]
+		u := &use{damage: cmp.Or[error](damage, &damageError{stream{ring: c.archive.Ring, node: gap.Node}.before(gap.Number) + "-*", isMissing})}
+		for _, b := range c.archive.Bases {
+			// The range may soon reach a damaged segment, while a missing segment may only be late.
+			if gap.Affects(b.end.Counts, b.end.Replayed) || damage != nil && gap.Latest >= b.end.Replayed.From {
+				u.backups = append(u.backups, &stored{Backup: b.Backup})
 			}
 		}
-	}
-	for _, u := range uses {
 		if err := r.report(ctx, v, u); err != nil {
 			return err
 		}

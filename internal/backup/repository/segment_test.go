@@ -22,6 +22,7 @@ type archiver struct {
 	t      *testing.T
 	repo   *Repository
 	report *archive.Report
+	writer *Reporter
 	era    object.Era
 	behind time.Duration
 }
@@ -31,6 +32,9 @@ func newArchiver(t *testing.T, r *Repository, ring string) *archiver {
 	if r.location == "memory" {
 		check(t, r.write(t.Context(), versionKey, []byte(`{"version":1}`)))
 	}
+	var err error
+	a.writer, _, err = r.Reporter(t.Context(), ring, 1)
+	check(t, err)
 	a.report.Begin(0)
 	a.vouch()
 	return a
@@ -41,7 +45,7 @@ func (a *archiver) now() object.HLC { return a.era.At(time.Now().Add(-a.behind).
 func (a *archiver) vouch() {
 	a.report.Observe(a.now(), []object.NodeID{1}, 1)
 	a.report.Advance(a.now())
-	check(a.t, a.repo.PutReport(a.t.Context(), a.report))
+	check(a.t, a.writer.Put(a.t.Context(), a.report, false))
 }
 
 // write uploads a segment for each letter, two minutes apart, and returns the time afterwards.
@@ -197,6 +201,10 @@ func (s *shortListings) List(ctx context.Context, dir string) ([]objectstore.Ent
 		}
 	}
 	return all, err
+}
+
+func (s *shortListings) Walk(ctx context.Context, dir, after string, fn func(objectstore.Entry) bool) error {
+	return walkList(ctx, s, dir, after, fn)
 }
 
 func TestPruneOfSegments(t *testing.T) {

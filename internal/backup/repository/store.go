@@ -91,6 +91,35 @@ func (r *Repository) listOnce(ctx context.Context, dir string) (all []objectstor
 	return all, r.failed("list", dir, err)
 }
 
+// errEnough ends a walk without an error.
+var errEnough = errors.New("enough keys")
+
+// walk calls fn for the keys that sort after a key, in ascending order. If fn returns a key, the walk skips to the keys after that key.
+// After a transient failure it continues where it was, so a long listing outlasts throttling.
+func (r *Repository) walk(ctx context.Context, dir, after string, fn func(objectstore.Entry) (skipTo string, _ error)) error {
+	for again := true; again; {
+		var ended error
+		err := objectstore.Retry(ctx, func() error {
+			began, skipTo := after, ""
+			err := r.store.Walk(ctx, dir, after, func(e objectstore.Entry) bool {
+				skipTo, ended = fn(e)
+				after = max(e.Key, skipTo)
+				return ended == nil && skipTo == ""
+			})
+			if again = skipTo != "" || objectstore.IsTransient(err) && after != began; again { // progress renews the patience
+				return nil
+			}
+			return err
+		})
+		if errors.Is(ended, errEnough) {
+			return nil
+		} else if ended != nil || err != nil {
+			return cmp.Or(ended, r.failed("list", dir, err))
+		}
+	}
+	return nil
+}
+
 func (r *Repository) remove(ctx context.Context, key string) error {
 	return r.failed("delete", key, objectstore.Retry(ctx, func() error { return r.store.Remove(ctx, key) }))
 }

@@ -57,6 +57,10 @@ func (s *stray) List(ctx context.Context, dir string) ([]objectstore.Entry, erro
 	return slices.DeleteFunc(all, func(e objectstore.Entry) bool { return s.gives("unlisted", e.Key) || empty }), err
 }
 
+func (s *stray) Walk(ctx context.Context, dir, after string, fn func(objectstore.Entry) bool) error {
+	return walkList(ctx, s, dir, after, fn)
+}
+
 // eachStray runs a story on a copy of a repository: once without a fault, and then once for each wrong answer that its requests can get.
 func eachStray(t *testing.T, base *Repository, story func(faulty, truth *Repository) error) {
 	t.Helper()

@@ -130,7 +130,7 @@ func (u *Upload) Run(ctx context.Context, dir string, take func() (*backup.Manif
 	var running *marker
 	var marking sync.WaitGroup
 	var markErr error
-	marking.Go(func() { running, markErr = u.repo.mark(ctx, u.Backup.nodeKey(u.node, runningSuffix)) })
+	marking.Go(func() { running, markErr = u.repo.mark(ctx, u.runningKey) })
 	m, err := take()
 	marking.Wait()
 	if markErr == nil {
@@ -143,6 +143,14 @@ func (u *Upload) Run(ctx context.Context, dir string, take func() (*backup.Manif
 		return false, err
 	}
 	return u.finish(ctx)
+}
+
+// runningKey names the member's marker. An upload can take days, so the marker moves to a new key after maxVersions writes.
+func (u *Upload) runningKey(writes int) string {
+	if writes < maxVersions {
+		return u.Backup.nodeKey(u.node, runningSuffix)
+	}
+	return u.Backup.nodeKey(u.node, fmt.Sprint(".", writes/maxVersions, runningSuffix))
 }
 
 // send stores the plan, the files and the manifest.

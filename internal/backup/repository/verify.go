@@ -175,9 +175,9 @@ func (r *Repository) updateMarks(ctx context.Context, files []*use) error {
 	}
 	return each(ctx, files, func(ctx context.Context, u *use) error {
 		switch key := damagedDir + "/" + u.file.name; {
-		case u.damage != nil:
+		case u.damage != nil && !marked[u.file.name]:
 			return r.write(ctx, key, []byte(u.damage.Error()+"\n"))
-		case marked[u.file.name]:
+		case u.damage == nil && marked[u.file.name]:
 			return r.remove(ctx, key)
 		}
 		return nil

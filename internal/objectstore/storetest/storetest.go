@@ -51,6 +51,14 @@ func Run(t *testing.T, s objectstore.Store) {
 	for _, key := range want {
 		check(t, s.Put(ctx, key, 1, strings.NewReader("x")))
 	}
+	for after, rest := range map[string][]string{"": want[:2], want[0]: want[1:], "backups/a@1/y": want[1:], "backups/a@1/~": want[2:], want[2]: nil} {
+		var got []string
+		check(t, s.Walk(ctx, "backups", after, func(e objectstore.Entry) bool { got = append(got, e.Key); return len(got) < 2 }))
+		if !slices.Equal(got, rest) {
+			t.Errorf("two keys after %q: %q; want %q", after, got, rest)
+		}
+	}
+	check(t, s.Walk(ctx, "no/such", "", func(objectstore.Entry) bool { return true }))
 	check(t, s.Sweep(ctx, "files/", time.Now().Add(time.Hour)))
 	for ; len(want) > 0; want = want[1:] {
 		if got := Keys(s, "backups"); !slices.Equal(got, want) {

@@ -8,11 +8,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup/archive"
@@ -35,6 +39,14 @@ const (
 	archiveState = "archive"
 	// uploadPause is the time between two segments that are not full, and between two reports.
 	uploadPause = 5 * time.Second
+	// idlePause is the time between two reports once they reach briskMillis past the cluster's latest write.
+	idlePause, briskMillis = 20 * time.Second, 15_000
+	// maxFailurePause limits the growing pause after a failed segment.
+	maxFailurePause = 8 * time.Second
+	// segmentBytes ends a segment. It leaves space for the last record within objectstore.PartBytes, so that one request uploads a segment.
+	segmentBytes = 7 << 20
+	// rivalMillis is how long a report that another process has written counts as a sign of its life.
+	rivalMillis = 60_000
 	// settleMillis is the least age of a vouched time. The rows of a transaction may still be on their way to a replica that has not voted.
 	settleMillis = 1000
 	// Finish waits up to finishRounds times for that age, and for open transactions.
@@ -61,25 +73,25 @@ func (s Site) copies(original Site) bool {
 	return original.Addr != "" && s.Addr != original.Addr && !shares
 }
 
-// loadReport returns nil unless the store has a report of this node for a repository. Without it, the node begins a new period.
-func loadReport(store *engine.Store, o ArchiveOptions) (*archive.Report, error) {
+// loadReport has no Report unless the store has a report of this node for a repository. Without it, the node begins a new period.
+func loadReport(store *engine.Store, o ArchiveOptions) (savedReport, error) {
 	b, err := store.LoadState(archiveState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
-		return nil, fmt.Errorf("read the state of the continuous backup: %w", err)
+		return savedReport{}, fmt.Errorf("read the state of the continuous backup: %w", err)
 	}
 	var saved savedReport
 	id, _, _ := store.Identity()
 	if json.Unmarshal(b, &saved) != nil || saved.Report == nil || saved.Report.Node != id {
-		return nil, nil
+		return savedReport{}, nil
 	}
 	if saved.Location != o.Location { // the period must not go on if the node returns to that repository
-		return nil, store.SaveState(archiveState, nil)
+		return savedReport{}, store.SaveState(archiveState, nil)
 	}
 	if o.Site.copies(saved.Site) {
-		return nil, errors.New("setting backup.to: this node has a new address and a new gossip-key, so it seems to be a copy, and " +
+		return savedReport{}, errors.New("setting backup.to: this node has a new address and a new gossip-key, so it seems to be a copy, and " +
 			"would damage the original's continuous backup. Remove backup.to, or name another repository. If it is the original, add its former key to gossip-key")
 	}
-	return saved.Report, nil
+	return saved, nil
 }
 
 // Archive uploads the rows of a node's writes to the backup repository, and reports for which times the node has done so.
@@ -90,13 +102,16 @@ type Archive struct {
 	options  ArchiveOptions
 	box      *outbox.Outbox
 	resumed  bool          // an earlier life has used this repository
+	known    object.HLC    // no report of an earlier life at this address has observed a later time
 	finished bool          // set by Finish
 	wake     chan struct{} // the setting has changed
 	backedUp chan struct{} // see BackedUp
 
-	uploading sync.Mutex             // gives the segments their order, and guards repo
+	uploading sync.Mutex             // gives the segments their order, and guards the next three fields
 	repo      *repository.Repository // nil until it was opened
-	saving    sync.Mutex             // keeps an older report from replacing a newer report in the store
+	reporter  *repository.Reporter
+	rival     object.HLC // the observed time in the first live report of another process; archive.Forever once that report has changed
+	saving    sync.Mutex // keeps an older report from replacing a newer report in the store
 
 	mu        sync.Mutex
 	wanted    bool       // the setting
@@ -108,14 +123,26 @@ type Archive struct {
 	uploadErr error                // of the latest upload
 	published object.HLC           // see ArchiveStatus.Until
 	coverage  *repository.Coverage // nil until it was read
+
+	opened    *repository.Repository // repo, for callers that must not wait for an upload
+	uploaded  *archive.Report        // the latest report in the repository, which does not change; nil until this life has uploaded one
+	recovered int                    // how often an upload has succeeded after a failure
+	news      archive.News
+	ring      *ring.Ring // of the next two fields
+	members   []object.NodeID
+	placement archive.Placement
 }
 
 // NewArchive resumes the records of a starting node. REQUIRES: the node stores no write yet.
 func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Archive, error) {
-	report, err := loadReport(store, o)
+	saved, err := loadReport(store, o)
+	report := saved.Report
 	id, _, _ := store.Identity()
 	a := &Archive{options: o, box: box, resumed: report != nil, ceiling: store.Ceiling(), wake: make(chan struct{}, 1), report: archive.NewReport("", id)}
 	a.backedUp = make(chan struct{}, 1)
+	if report != nil && saved.Site.Addr == o.Site.Addr {
+		a.known = report.Observed()
+	}
 	a.setPosition(nil) // without the saved segments, which may be those of an earlier cluster
 	a.report, box.EndArchive = cmp.Or(report, a.report), a.end
 	box.SetArchives(a.report.Open || a.ceiling == 0 && o.Location != "") // a new member gets writes before it has the cluster's settings
@@ -159,7 +186,7 @@ func (a *Archive) Attach(n Node) {
 	a.Node, a.reader, a.ownPause, a.sparePause = n, "archive", uploadPause, 500*time.Millisecond
 	a.relay = outbox.Relay{
 		Section: &a.box.Archive, Host: archiveHost{n, a},
-		Limits: outbox.Limits{PageRecords: 32_000, PageBytes: 8 << 20, PatienceMillis: patience.Milliseconds()},
+		Limits: outbox.Limits{PageRecords: 32_000, PageBytes: segmentBytes, PatienceMillis: patience.Milliseconds()},
 	}
 	a.published = a.Now()
 	a.observeLocked()
@@ -168,9 +195,9 @@ func (a *Archive) Attach(n Node) {
 
 // observeLocked opens a period if the setting wants one, and notes the ring.
 func (a *Archive) observeLocked() {
-	ring, _ := a.options.Cluster()
-	if a.report.Ring != ring { // the first period, or the survivors of a cluster have founded a new cluster
-		a.report = archive.NewReport(ring, a.report.Node)
+	id, _ := a.options.Cluster()
+	if a.report.Ring != id { // the first period, or the survivors of a cluster have founded a new cluster
+		a.report, a.news = archive.NewReport(id, a.report.Node), archive.News{Changed: a.news.Changed + 1}
 	}
 	if a.wanted && !a.report.Open && !a.dropping {
 		a.box.Archive.Discard(0, 0)
@@ -182,19 +209,44 @@ func (a *Archive) observeLocked() {
 		a.report.Begin(since)
 		a.ceiling = archive.Forever
 	}
-	r := a.Core.Ring()
-	var members []object.NodeID
-	for _, m := range r.Members() {
-		members = append(members, object.NodeID(m.ID))
+	now := a.Now()
+	if r := a.Core.Ring(); r != a.ring {
+		a.ring, a.members, a.placement = r, nil, placementOf(r)
+		for _, m := range r.Members() {
+			a.members = append(a.members, object.NodeID(m.ID))
+		}
+		a.news.Wrote = max(a.news.Wrote, now)
 	}
 	if a.report.Open {
-		a.report.Observe(a.Now(), members, r.Replicas())
+		a.report.Place(now, a.placement)
+		a.report.Observe(now, a.members, a.ring.Replicas())
 	}
+}
+
+func placementOf(r *ring.Ring) archive.Placement {
+	var lists [][]object.NodeID
+	for p := range ring.Partition(r.Partitions()) {
+		for _, list := range [][]ring.NodeID{r.PreferenceList(p), r.Moving(p)} {
+			var ids []object.NodeID
+			for _, id := range list {
+				ids = append(ids, object.NodeID(id))
+			}
+			if len(ids) > 0 {
+				lists = append(lists, ids)
+			}
+		}
+	}
+	return archive.NewPlacement(uint64(r.Epoch()), lists)
+}
+
+// mixed reports whether a member may still run release 0.7.
+func (a *Archive) mixed() bool {
+	return len(a.Core.Ring().Members()) > 1 && !a.Core.AllHave(wire.FeatureLevel8)
 }
 
 // Run returns when ctx has ended. REQUIRES: Attach was called.
 func (a *Archive) Run(ctx context.Context) {
-	a.relay.Sink = archiveSink{a, ctx}
+	a.relay.Sink = &patientSink{archiveSink: archiveSink{a, ctx}}
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	loops.Go(func() { a.run(ctx) })
@@ -250,8 +302,13 @@ func (a *Archive) runWhileOn(ctx context.Context) {
 	defer loops.Wait()
 	defer cancel()
 	loops.Go(func() { a.watchCoverage(ctx) })
+	loops.Go(func() { a.spreadNews(ctx) })
 	loops.Go(func() { // apart, since the outbox must not fill the disk while the repository hangs
-		for ; ctx.Err() == nil; _ = sleep.For(ctx, uploadPause) {
+		for last := (time.Time{}); ctx.Err() == nil; _ = sleep.For(ctx, uploadPause) {
+			if time.Since(last) < idlePause && a.idle() {
+				continue
+			}
+			last = time.Now()
 			if err := a.publish(ctx); err != nil && ctx.Err() == nil {
 				a.fail(err)
 			}
@@ -270,6 +327,21 @@ func (a *Archive) runWhileOn(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// idle reports whether a new report would only add times at which nothing has happened.
+func (a *Archive) idle() bool {
+	_, leaving := a.options.Cluster()
+	if leaving || a.mixed() || a.box.Archive.Stats().Records > 0 {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r, was := a.report, a.uploaded
+	if a.uploadErr != nil || was == nil || !was.Open || !r.Open || len(was.Vouched) != len(r.Vouched) || !slices.Equal(was.Lost, r.Lost) {
+		return false
+	}
+	return was.Until().Sub(max(a.news.Wrote, was.Vouched[len(was.Vouched)-1].From)) >= briskMillis
 }
 
 // stopRecordsLocked lets the outbox make and keep no records, unless the report is open. REQUIRES: a closed report is saved.
@@ -302,7 +374,7 @@ func (a *Archive) advance() (off bool, err error) {
 	}
 	for node, p := range positions {
 		if node != r.Node {
-			r.Segments[node] = max(r.Segments[node], p&positionSegments)
+			r.Rely(a.Now(), node, p&positionSegments)
 		}
 	}
 	closing := r.Open && r.Until() < a.offAt && a.Now() < a.offAt.Add(closingMillis-1)
@@ -374,18 +446,55 @@ func (a *Archive) publish(ctx context.Context) error {
 	a.uploading.Lock()
 	defer a.uploading.Unlock()
 	opening := a.openLocked(ctx)
+	if errors.Is(opening, ErrRival) { // a newer saved report would hide the rival from the next life
+		a.setPosition(opening)
+		return opening
+	}
 	report, err := a.save() // also during an outage, so that the period survives a restart
 	report.Open = report.Open && !a.finished
 	if err = cmp.Or(opening, err); err == nil {
-		err = a.repo.PutReport(ctx, report)
+		err = a.putReportLocked(ctx, report)
 	}
-	if a.setPosition(err); err == nil {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.published = max(a.published, report.Until())
-		a.box.SetRetired(report.Retired)
-	}
+	a.setPosition(err)
 	return err
+}
+
+// putReportLocked uploads a saved report. REQUIRES: uploading is locked, and the repository is open.
+func (a *Archive) putReportLocked(ctx context.Context, report *archive.Report) error {
+	if err := a.reporter.Put(ctx, report, a.mixed()); err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.uploaded != nil && !slices.Equal(a.uploaded.Lost, report.Lost) {
+		a.news.Changed = max(a.news.Changed+1, a.Now())
+	}
+	if n := len(report.Vouched); n > 0 {
+		a.news.Note(report.Node, report.Vouched[n-1])
+	}
+	a.opened, a.uploaded, a.published = a.repo, report, max(a.published, report.Until())
+	a.box.SetRetired(report.Retired)
+	return nil
+}
+
+// ErrRival is the failure of a standalone node whose continuous backup another process writes.
+var ErrRival = errors.New("another process with this node's id has just uploaded to backup.to: " +
+	"if this node is a copy, remove backup.to, or name another repository. Otherwise the uploads begin within a minute")
+
+// hasRivalLocked reports whether the stored report of a standalone node is of a copy that still runs. The members of a cluster notice a copy
+// themselves. REQUIRES: uploading is locked.
+func (a *Archive) hasRivalLocked(stored *archive.Report) bool {
+	if stored == nil || len(a.Core.Ring().Members()) > 1 {
+		return false
+	}
+	observed := stored.Observed()
+	if age := a.Now().UnixMilli() - observed.UnixMilli(); !stored.Open || observed <= a.known || max(age, -age) >= rivalMillis {
+		return false
+	}
+	if a.rival = cmp.Or(a.rival, observed); a.rival != observed { // the histories have parted, so the rival's end must not help
+		a.rival = archive.Forever
+	}
+	return true
 }
 
 // openLocked opens the repository once. If it has more segments of this node than the node knows of, the disk is an old copy or has lost the
@@ -393,6 +502,9 @@ func (a *Archive) publish(ctx context.Context) error {
 func (a *Archive) openLocked(ctx context.Context) error {
 	if a.repo != nil {
 		return nil
+	}
+	if a.rival == archive.Forever {
+		return ErrRival
 	}
 	if a.options.Location == "" {
 		return errors.New("backup.to is not set on this node")
@@ -407,11 +519,14 @@ func (a *Archive) openLocked(ctx context.Context) error {
 		return err
 	}
 	own := a.current()
-	stored, err := repo.Report(ctx, own.Ring, own.Node)
-	if err != nil && !errors.Is(err, repository.ErrDamaged) {
+	reporter, stored, err := repo.Reporter(ctx, own.Ring, own.Node)
+	if err != nil {
 		return err
 	}
-	if a.repo = repo; stored != nil && stored.Segments[own.Node] > own.Segments[own.Node] {
+	if a.hasRivalLocked(stored) {
+		return ErrRival
+	}
+	if a.repo, a.reporter = repo, reporter; stored != nil && stored.Segments[own.Node] > own.Segments[own.Node] {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.report, stored.Open, a.ceiling = stored, false, archive.Forever
@@ -433,6 +548,9 @@ func (a *Archive) setPosition(failure error) {
 	defer a.mu.Unlock()
 	sum := sha256.Sum256([]byte(path.Clean(a.options.Location)))
 	a.position = binary.BigEndian.Uint64(sum[:])&positionLocation | a.report.Segments[a.report.Node]
+	if a.uploadErr != nil && failure == nil {
+		a.recovered++
+	}
 	if a.uploadErr = failure; failure != nil {
 		a.position |= positionFailing
 	}
@@ -493,10 +611,29 @@ func (s archiveSink) Deliver(records []outbox.Record) (err error) {
 	}
 	s.mu.Lock()
 	report.Uploaded(summary)
+	s.news.Wrote = max(s.news.Wrote, summary.Latest)
 	s.mu.Unlock()
 	saved, err := s.save()
 	if err == nil && len(summary.Flushes) > 0 { // or the peers could extend the range, and list only their later stamps of the flush
-		err = s.repo.PutReport(s.ctx, saved)
+		err = s.putReportLocked(s.ctx, saved)
 	}
+	return err
+}
+
+// patientSink pauses after a failure, longer each time, so that a bucket that throttles requests gets fewer of them.
+type patientSink struct {
+	archiveSink
+	pause atomic.Int64 // a time.Duration
+}
+
+func (s *patientSink) Deliver(records []outbox.Record) error {
+	err := s.archiveSink.Deliver(records)
+	if err == nil {
+		s.pause.Store(0)
+		return nil
+	}
+	pause := time.Duration(s.pause.Load())
+	s.pause.Store(int64(min(max(2*pause, retryPause), maxFailurePause)))
+	_ = sleep.For(s.ctx, pause/2+rand.N(pause/2+1))
 	return err
 }

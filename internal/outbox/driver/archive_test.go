@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -125,7 +126,7 @@ func TestFlushIsReportedWithItsSegment(t *testing.T) {
 	flush := object.DatabaseRow{Tombstone: object.Stamp{HLC: u.node.Now(), Node: u.id, Inc: 1}}
 	payload := wire.AppendSlotRows(outbox.BeginRows(flush.Tombstone.HLC, 0), 0, []wire.Row{{Database: true, Bytes: flush.AppendRow(nil)}})
 	u.must(u.relay.Sink.Deliver([]outbox.Record{{Payload: payload}}))
-	if report, err := u.repo.Report(t.Context(), "ring", u.id); err != nil || len(report.Flushes) != 1 {
+	if _, report, err := u.repo.Reporter(t.Context(), "ring", u.id); err != nil || len(report.Flushes) != 1 {
 		t.Errorf("the repository has %+v: %v", report, err)
 	}
 }
@@ -222,4 +223,63 @@ func TestPeerUploadsForItsOwner(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReportsPauseUntilAPeerWrites(t *testing.T) {
+	location := t.TempDir()
+	writer, peer := newUploader(t, location), newUploader(t, location)
+	publish := func(idle bool) {
+		t.Helper()
+		peer.work()
+		if peer.must(peer.publish(t.Context())); peer.idle() != idle {
+			t.Fatalf("idle is %t after %d s", !idle, peer.seconds.Load())
+		}
+	}
+	publish(true)
+	writer.seconds.Store(peer.seconds.Load())
+	writer.write(writer.id)
+	writer.work()
+	_, err := peer.Answer(writer.id, writer.tell())
+	peer.must(err)
+	publish(false)
+	publish(true)
+
+	if _, err := peer.Answer(0, newUploader(t, t.TempDir()).tell()); err == nil {
+		t.Error("the news of another repository counts")
+	}
+}
+
+func TestCopyBesideItsOriginalUploadsNothing(t *testing.T) {
+	location := t.TempDir()
+	original := newUploader(t, location)
+	snapshot, err := original.Store.LoadState(archiveState)
+	original.must(err)
+	startCopy := func() *uploader {
+		c := &uploader{t: t, node: original.node, id: original.id}
+		c.must(c.node.Store.SaveState(archiveState, snapshot))
+		c.open(location)
+		c.attach()
+		return c
+	}
+	report := func() {
+		original.tick()
+		original.must(original.publish(t.Context()))
+	}
+	refuses := func(c *uploader, want bool) {
+		t.Helper()
+		if err := c.publish(t.Context()); errors.Is(err, ErrRival) != want || !want && err != nil {
+			t.Fatalf("the copy's upload: %v", err)
+		}
+	}
+	report()
+	beside := startCopy()
+	refuses(beside, true)
+	report()
+	refuses(beside, true)
+
+	successor := startCopy() // of an original that has died
+	refuses(successor, true)
+	original.seconds.Add(60)
+	refuses(beside, true)
+	refuses(successor, false)
 }

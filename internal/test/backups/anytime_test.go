@@ -214,13 +214,17 @@ func TestArchiveRefusals(t *testing.T) {
 		}
 	}
 	a.await("the node has segments", func() bool { return len(a.segments(id)) >= 2 })
-	reports, _ := filepath.Glob(filepath.Join(a.location, "reports", "*", id+".json"))
+	reports, _ := filepath.Glob(filepath.Join(a.location, "reports", "*", id+"-*.json")) // the newest sorts first
 	stale, err := os.ReadFile(reports[0])
 	harness.Must(t, err)
 	ts.work(100)
 	ts.stop()
 	a.awaitRange(from, instant())
 	gone.Kill()
+	reports, _ = filepath.Glob(filepath.Join(a.location, "reports", "*", id+"*.json"))
+	for _, other := range reports[1:] {
+		harness.Must(t, os.Remove(other))
+	}
 	harness.Must(t, os.WriteFile(reports[0], stale, 0o600)) // so only its peers know of its last segment
 	to := instant()
 	whole, target, files := a.awaitRange(from, to), ts.checkTimes(to), a.segments(id)

@@ -254,6 +254,22 @@ tests:
     - {value: 1, labels: '{alertname="RondoOutboxNearlyFull", job="b", reader="feed"}'}
     - {value: 1, labels: '{alertname="RondoOutboxFull", job="b", reader="feed"}'}
 
+- name: the range of cluster a has stalled, a node of cluster b is cut off, and the range of cluster c has ended
+  interval: 1m
+  input_series:
+  - {series: 'rondo_outbox_restorable_age_seconds{job="a", instance="1", reader="archive"}', values: 10+60x6}
+  - {series: 'rondo_outbox_restorable_age_seconds{job="a", instance="2", reader="archive"}', values: -1x6}
+  - {series: 'rondo_outbox_restorable_age_seconds{job="b", instance="3", reader="archive"}', values: 10+60x6}
+  - {series: 'rondo_outbox_restorable_age_seconds{job="b", instance="4", reader="archive"}', values: 20x6}
+  - {series: 'rondo_outbox_restorable_age_seconds{job="c", instance="5", reader="archive"}', values: 10+60x6}
+  - {series: 'rondo_outbox_range_ended{job="c", instance="5", reader="archive"}', values: 1x6}
+  promql_expr_test:
+  - eval_time: 6m
+    expr: *firing
+    exp_samples:
+    - {value: 1, labels: '{alertname="RondoRestorableRangeStalled", job="a"}'}
+    - {value: 1, labels: '{alertname="RondoRestorableRangeEnded", job="c"}'}
+
 - name: the archives have overflowed, and only cluster b has made a new backup
   interval: 1m
   input_series:
