@@ -1,9 +1,11 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"sync"
@@ -60,20 +62,33 @@ func (st stream) listOnce(ctx context.Context, first uint64, fn func(archive.Seg
 
 // list is listOnce, but omits a number up to count only if a second listing omits it too.
 func (st stream) list(ctx context.Context, first uint64, fn func(archive.Segment) error) error {
-	for next, doubted := first, uint64(0); ; doubted = next {
-		enough := false
-		err := st.listOnce(ctx, next, func(s archive.Segment) error {
-			if s.Number > next && next != doubted && next <= st.count {
+	next := first
+	var ended error // by fn
+	take := func(s archive.Segment) error {
+		next, ended = s.Number+1, fn(s)
+		return ended
+	}
+	listAgain := func(limit uint64) error {
+		if next >= limit || next > st.count || ended != nil {
+			return nil
+		}
+		return st.listOnce(ctx, next, func(s archive.Segment) error {
+			if s.Number >= limit {
 				return errEnough
 			}
-			err := fn(s)
-			next, enough = s.Number+1, errors.Is(err, errEnough)
-			return err
+			return take(s)
 		})
-		if err != nil || enough || next == doubted || next > st.count {
-			return err
-		}
 	}
+	err := st.listOnce(ctx, first, func(s archive.Segment) error {
+		if err := listAgain(s.Number); err != nil || ended != nil {
+			return cmp.Or(err, ended)
+		}
+		return take(s)
+	})
+	if err != nil {
+		return err
+	}
+	return listAgain(math.MaxUint64)
 }
 
 // firstNeeded returns archive.FirstNeeded of all segments, by a binary search. An omitted key only lowers the result.
