@@ -4,6 +4,7 @@ package repository
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/backup/archive"
 	"github.com/rondokv/rondo/internal/objectstore"
 	"github.com/rondokv/rondo/internal/objectstore/storetest"
 	"github.com/rondokv/rondo/internal/test/harness"
@@ -42,4 +45,23 @@ func TestBucketStore(t *testing.T) {
 	o.S3.SecretKey = "wrong"
 	_, err = Create(t.Context(), s3.Location("x"), o)
 	wantError(t, err, "credentials")
+}
+
+// Servers differ in how they start a listing after a key that does not exist, or is in a subdirectory.
+func TestBucketStoreListsSegments(t *testing.T) {
+	ctx, s3 := t.Context(), harness.StartS3(t)
+	r := must(Create(ctx, s3.Location("a/b"), Options{S3: objectstore.Options{Endpoint: s3.Endpoint, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey}}))
+	nodes := []object.NodeID{1, 2, 3}
+	for _, node := range nodes {
+		for n := range uint64(5) {
+			must(r.PutSegment(ctx, "a", archive.Segment{Node: node, Number: n + 1, Earlier: object.HLC(10 * n)}, nil))
+		}
+	}
+	if got := must(r.listedNodes(ctx, "a")); !slices.Equal(got, nodes) {
+		t.Errorf("the nodes are %v", got)
+	}
+	chosen := must(r.Segments(ctx, Backup{Ring: "a"}, Point{archive.Period{From: 25, To: 99}, map[object.NodeID]uint64{2: 5}}))
+	if len(chosen) != 3 || chosen[0].Number != 3 {
+		t.Errorf("the segments are %v", chosen)
+	}
 }
