@@ -45,17 +45,12 @@ func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
 	if s.tx.open {
 		return ""
 	}
-	return s.srv.scope(s.login.Rights(), s.db).CheckPatterns(e.cmd, args)
-}
-
-// scope returns a user's rights in a database of this server.
-func (s *Server) scope(r *rights.Rights, db uint8) rights.Scope {
-	return r.In(db).WithFeed(outboxOf(s.node).FeedDB() != 0)
+	return s.login.Rights().In(s.db).CheckPatterns(e.cmd, args)
 }
 
 // mayRun reports whether the user may run a command outside of MULTI. It logs nothing.
 func (s *session) mayRun(c *resp.Command, args [][]byte) bool {
-	return s.login.Unrestricted() || s.srv.scope(s.login.Rights(), s.db).Check(c, args).Reason == rights.Allowed
+	return s.login.Unrestricted() || s.login.Rights().In(s.db).Check(c, args).Reason == rights.Allowed
 }
 
 // recheckRights is checkRights for a command that has waited.
@@ -79,12 +74,12 @@ func (s *session) checkQueued(q queued, db uint8) resp.Error {
 	case rights.NoChannel:
 		return resp.RightsChanged("access one of the channels used as arguments")
 	}
-	return s.srv.scope(s.login.Rights(), db).CheckPatterns(q.e.cmd, q.args)
+	return s.login.Rights().In(db).CheckPatterns(q.e.cmd, q.args)
 }
 
 // judge returns what the user lacks to run a command, and notes a denial.
 func (s *session) judge(context string, db uint8, c *resp.Command, args [][]byte) rights.Reason {
-	v := s.srv.scope(s.login.Rights(), db).Check(c, args)
+	v := s.login.Rights().In(db).Check(c, args)
 	if v.Reason != rights.Allowed {
 		s.lastCmd.Store(c) // for the client's line in the log
 		s.noteDenial(context, command.DenialCount{Reason: v.Reason, Object: v.Object(c, args), Count: 1})
@@ -234,7 +229,7 @@ func aclDryRun(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		case !c.ArityOK(len(args)):
 			return resp.WrongArity(c.Name).Value()
 		}
-		switch v := s.srv.scope(&u.Rights, s.db).Check(c, args); {
+		switch v := u.Rights.In(s.db).Check(c, args); {
 		case v.Reason == rights.NoDatabase:
 			return resp.BulkString("User " + u.Name + " has no permissions to access database " + string(args[v.At]))
 		case v.Reason == rights.NoCommand:

@@ -93,7 +93,7 @@ func (l *Login) MayIn(db uint8, words ...string) bool {
 	var as acl.Login
 	args := argsOf(words)
 	e := l.entryOf(args)
-	return e != nil && l.resume(&as) && l.srv.scope(as.Rights(), db).Check(e.cmd, args).Reason == rights.Allowed
+	return e != nil && l.resume(&as) && as.Rights().In(db).Check(e.cmd, args).Reason == rights.Allowed
 }
 
 // Authorize reports whether the user has the right to a command without keys, named as in an ACL rule: "acl|list". The server need not
@@ -107,7 +107,7 @@ func (l *Login) Authorize(name string) bool {
 // MayReadIn reports whether the user may read a key of a database with some command.
 func (l *Login) MayReadIn(db uint8, key []byte) bool {
 	var as acl.Login
-	return l.resume(&as) && l.srv.scope(as.Rights(), db).MayReadKey(key, l.readers())
+	return l.resume(&as) && as.Rights().In(db).MayReadKey(key, l.readers())
 }
 
 // MayReadAll reports whether the user may read every key of every database with some command.

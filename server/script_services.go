@@ -45,7 +45,6 @@ func (s *Server) scriptServices() command.Services {
 	}
 	return command.Services{
 		Busy:       busy,
-		FeedDB:     outboxOf(s.node).FeedDB,
 		Tiered:     tierOf(s.node) != nil,
 		Pool:       new(sync.Pool),
 		SkipClock:  skipClock,

@@ -47,7 +47,7 @@ type Code interface {
 type Services struct {
 	// Publish sends a message to the subscribers of a channel. It must not wait, and may keep its arguments.
 	Publish func(shard bool, channel, payload []byte)
-	// FeedDB is that of Limits.
+	// Deprecated: FeedDB is ignored. The rights for the feed's streams do not depend on the feed's state.
 	FeedDB func() object.DBSet
 	// Receivers returns what PUBLISH would reply to the client that the options describe. It is called with partitions locked.
 	Receivers func(m *Message, client Options) int
@@ -186,10 +186,7 @@ func (c *Caller) verdict(facts *resp.Command, args [][]byte) rights.Verdict {
 }
 
 // scope returns the rights of the script's user. REQUIRES: the user is restricted.
-func (c *Caller) scope() rights.Scope {
-	s := c.opt.Services
-	return c.p.options.Rights.In(c.db).WithFeed(s != nil && s.FeedDB != nil && s.FeedDB() != 0)
-}
+func (c *Caller) scope() rights.Scope { return c.p.options.Rights.In(c.db) }
 
 // Call checks and runs one command, and returns its reply. It keeps args. REQUIRES: args is not empty.
 func (c *Caller) Call(args [][]byte) resp.Value {

@@ -45,17 +45,10 @@ func (v Verdict) Object(c *resp.Command, args [][]byte) string {
 type Scope struct {
 	rights *Rights
 	db     uint8
-	feed   bool
 }
 
 // In returns the rights of a client that has selected a database.
 func (r *Rights) In(db uint8) Scope { return Scope{rights: r, db: db} }
-
-// WithFeed returns the scope for a server whose change feed is on or off. While it is on, its streams need more rights than other keys.
-func (in Scope) WithFeed(on bool) Scope {
-	in.feed = on
-	return in
-}
 
 // Check decides whether the user may run a command. args begin with its name, and may be too few or too many. It allocates only for
 // a command with many keys.
@@ -85,7 +78,7 @@ func (s *selector) check(in Scope, c *resp.Command, args [][]byte, keys []resp.K
 		return Verdict{Reason: NoCommand}
 	}
 	for _, k := range keys {
-		if !s.allowsKey(in, args[k.Pos], needs(k.Flags)) {
+		if !s.allowsKey(args[k.Pos], needs(k.Flags)) {
 			return Verdict{NoKey, k.Pos}
 		}
 	}
@@ -109,9 +102,10 @@ func (s *selector) allowsCommand(c *resp.Command, args [][]byte) bool {
 
 // allowsKey reports whether a single pattern matches the key and grants all that is needed.
 //
-// The change feed names the keys of all databases. A selector that may not read all of them needs a pattern that spells out the feed's prefix.
-func (s *selector) allowsKey(in Scope, key []byte, needed access) bool {
-	anyPattern := !in.feed || !outbox.IsStream(key) || s.readsAllKeys() && s.databases.hasAll()
+// The streams of the change feed have names and values of keys from all databases, also after the feed is turned off. A selector that may not
+// read all these keys needs a pattern that spells out the feed's prefix.
+func (s *selector) allowsKey(key []byte, needed access) bool {
+	anyPattern := !outbox.IsStream(key) || s.readsAllKeys() && s.databases.hasAll()
 	return s.allKeys && anyPattern || slices.ContainsFunc(s.keys, func(k keyPattern) bool {
 		return k.access&needed == needed && (anyPattern || outbox.IsStream(k.pattern)) && matches(k.pattern, key)
 	})
@@ -198,7 +192,7 @@ func (in Scope) readsAllKeys(c *resp.Command, args [][]byte) bool {
 // MayReadKey reports whether one selector allows both reading a key and one of the commands.
 func (in Scope) MayReadKey(key []byte, with []*resp.Command) bool {
 	for s := range in.rights.selectors {
-		if s.databases.has(in.db) && s.allowsKey(in, key, read) && s.allowsOneOf(with) {
+		if s.databases.has(in.db) && s.allowsKey(key, read) && s.allowsOneOf(with) {
 			return true
 		}
 	}

@@ -20,3 +20,8 @@ func (r *Rights) CheckPatterns(c *resp.Command, args [][]byte) resp.Error {
 func (r *Rights) MayReadKey(key []byte, with []*resp.Command) bool {
 	return r.In(0).MayReadKey(key, with)
 }
+
+// WithFeed returns the scope unchanged.
+//
+// Deprecated: The streams of the change feed need their special rights whether the feed is on or off.
+func (in Scope) WithFeed(bool) Scope { return in }

@@ -69,14 +69,14 @@ func TestDecisionsThatRedisLacks(t *testing.T) {
 		{"+@all,~*,db=0", "copy db 1", Verdict{}},
 		{"+@all,~*,db=1", "at one get k", Verdict{}},
 	} {
-		if got := of(t, c.modifiers).In(0).WithFeed(true).Check(split(c.command)); got != c.want {
+		if got := of(t, c.modifiers).In(0).Check(split(c.command)); got != c.want {
 			t.Errorf("%s: %q: got %+v, want %+v", c.modifiers, c.command, got, c.want)
 		}
 	}
 }
 
-func TestFeedPrefixIsOrdinaryWithoutFeed(t *testing.T) {
-	if got := of(t, "+@all,~rondo:*").In(1).Check(split("get rondo:feed:0")); got != (Verdict{}) {
+func TestFeedPrefixIsProtectedWithoutFeed(t *testing.T) {
+	if got := of(t, "+@all,~rondo:*").In(1).WithFeed(false).Check(split("get rondo:feed:0")); got != (Verdict{NoKey, 1}) {
 		t.Errorf("got %+v", got)
 	}
 }
