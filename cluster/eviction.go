@@ -120,11 +120,13 @@ type evictOp struct {
 	wanted *atomic.Int64 // bytes that the batch has yet to free
 
 	existed, expired bool // when it was evaluated. If neither, only expired fields were left
+
+	value outbox.Value // of an expired key
 }
 
 func (o *evictOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Heads: true} }
 
-func (o *evictOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
+func (o *evictOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	k, victim := &v.Keys[0], o.victim
 	o.wanted.Add(victim.Freed) // an operation may be evaluated again
 	size := victim.Size(k)
@@ -132,7 +134,9 @@ func (o *evictOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 		return
 	}
 	if victim.Freed = size; size > 0 {
-		o.existed, o.expired = k.Exists(), k.HidesExpired()
+		if o.existed, o.expired = k.Exists(), k.HidesExpired(); o.expired {
+			o.value = outbox.LastValue(in, o.keys[0], k)
+		}
 		m.Delete(0)
 	}
 }
@@ -169,7 +173,7 @@ func (o *evictOp) Stored() {
 func (o *evictOp) AddEvents(to *outbox.Events) {
 	switch {
 	case o.expired:
-		to.Add(outbox.ClassExpired, "expired", o.keys[0])
+		to.AddWithValue(outbox.ClassExpired, "expired", o.keys[0], o.value)
 	case !o.existed:
 		to.AddExpiredFields(o.keys[0], true)
 	default:

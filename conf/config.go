@@ -137,6 +137,8 @@ type Config struct {
 	FeedPrefixes   string // see FeedPrefixList
 	FeedEvents     string
 	FeedKeep       time.Duration
+	FeedMaxBytes   int64 // or Auto: see FeedLimit
+	FeedValueBytes int64 // 0: expired entries have no values
 	FeedStreams    int
 	OutboxMaxBytes int64
 
@@ -301,6 +303,7 @@ func Default() Config {
 		HintsMaxBytes:           Auto,
 		FeedEvents:              "A",
 		FeedKeep:                24 * time.Hour,
+		FeedMaxBytes:            Auto,
 		FeedStreams:             1,
 		OutboxMaxBytes:          1 * gb,
 		HintsWindow:             3 * time.Hour,

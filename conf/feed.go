@@ -10,6 +10,22 @@ import (
 // FeedPrefixList is feed.prefixes as a list.
 func (c Config) FeedPrefixList() []string { return strings.FieldsFunc(c.FeedPrefixes, endsPrefix) }
 
+// FeedLimit returns feed.max-bytes for a disk of some size, which is 0 if it is unknown. The result is 0 if there is no limit.
+func (c Config) FeedLimit(diskBytes int64) int64 {
+	const share, least = 10, 8 * mb
+	if c.FeedMaxBytes != Auto {
+		return c.FeedMaxBytes
+	}
+	space := diskBytes
+	if c.MaxMemory > 0 && (space == 0 || c.MaxMemory < space) {
+		space = c.MaxMemory
+	}
+	if space == 0 {
+		return 0
+	}
+	return max(space/share, least)
+}
+
 func endsPrefix(r rune) bool { return strings.ContainsRune(", \t\r\n", r) }
 
 const expectPrefixes = `key prefixes such as session:,order: or ["session:", "{app}:"]; a prefix cannot contain a space or a comma, or end with *; in YAML, quote each prefix`
@@ -37,6 +53,8 @@ func feedClasses(field func(*Config) *string) codec {
 
 func feedSettings() []Setting {
 	database := func(c *Config) *int { return &c.FeedDB }
+	maxBytes := func(c *Config) *int64 { return &c.FeedMaxBytes }
+	valueBytes := func(c *Config) *int64 { return &c.FeedValueBytes }
 	return []Setting{
 		{
 			Name: "feed.db", Group: groupFeed, Runtime: true, Ring: true,
@@ -55,6 +73,14 @@ func feedSettings() []Setting {
 			Doc: "How long the feed keeps an entry, whether or not it was read.",
 			codec: duration("a duration from 1s to 365d, such as 24h or 7d", span{lo: time.Second, hi: 365 * 24 * time.Hour},
 				func(c *Config) *time.Duration { return &c.FeedKeep }),
+		}, {
+			Name: "feed.max-bytes", Group: groupFeed, Unit: "bytes", Runtime: true, Ring: true,
+			Doc:   "Size limit of all the feed's streams together. The oldest entries are removed, whether or not they were read. `auto` is a tenth of the disk or of `maxmemory`, whichever is smaller, but at least 8 MB.",
+			codec: size(64*kb, 64*tb, maxBytes).orWord("auto", Auto, maxBytes),
+		}, {
+			Name: "feed.expired-values", Group: groupFeed, Unit: "bytes", Runtime: true, Ring: true,
+			Doc:   "An `expired` entry has the key's [last value](feed.md#the-last-value-of-an-expired-key) if that is a string or a hash of at most this size.",
+			codec: size(1, mb, valueBytes).orWord(Off, 0, valueBytes),
 		}, {
 			Name: "feed.streams", Group: groupFeed, Runtime: true, Ring: true,
 			Doc:   "Number of streams in the feed. Each has the events of an equal range of slots.",

@@ -86,6 +86,8 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = "eu=3,us=2"
 		case s.Name == "gossip-key":
 			text = strings.Repeat("0f", 32)
+		case s.Name == "feed.expired-values":
+			text = "4kb"
 		case s.Name == "feed.prefixes":
 			text = "a:,b"
 		case s.Name == "notify-keyspace-events", s.Name == "feed.events":

@@ -99,7 +99,7 @@ func (w *fastWrite) begin(f *FastPath, p *Partition, now Time, reads *object.Rea
 	}
 	f.takeBack(p, former)
 	r.Release(local.MaxWorkspaceScratch)
-	r.Op = nil
+	r.Op, r.Pages = nil, nil
 	switch {
 	case evaluated && err == nil:
 		w.send(f, p, now)

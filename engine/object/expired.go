@@ -6,6 +6,49 @@ package object
 // ExpiryPassed reports whether the key has an expiry that has passed at the time of Look and was not replaced with a tombstone yet.
 func (k *KeyState) ExpiryPassed() bool { return k.passed }
 
+// LastValues says which expired keys report their last value. Any goroutine may call it.
+type LastValues interface {
+	// LastValueLimit returns the most bytes of a key's value; 0 if the value is not wanted.
+	LastValueLimit(key KeyRef) int
+}
+
+// BeforeExpiry returns a copy of an expired string or hash, as it was in its last millisecond. It returns nil for another type, and for a
+// value that is known to exceed limit bytes. It also returns nil if the view lacks the value, and LackingPages then asks for it.
+// REQUIRES: HidesExpired.
+func (k *KeyState) BeforeExpiry(limit int) *KeyState {
+	was, complete := new(*k), k.AllElements && !k.LiveOnly
+	if was.IgnoresExpiry = true; complete {
+		was.Row.Summaries = nil // a merge may have counted under the expiry
+	}
+	was.Look(k.now.EraID().At(k.Row.Expiry.At))
+	var least int64
+	switch paged := Paged(was); {
+	case paged && complete:
+		_, n := PagedLen(was)
+		least = int64(n)
+	case paged:
+		pages, _ := was.Counted(SubStringPage)
+		least = pages.Bytes - PageSize
+	case was.Type() == TypeHash:
+		fields, _ := was.Counted(SubHashField)
+		least = max(fields.Bytes-int64(fields.Count), int64(fields.Count)-1) // a sub has one byte more than its name
+	case was.Type() == TypeString:
+		least, complete = int64(was.UnloadedLen()), true
+	default:
+		return nil
+	}
+	switch {
+	case least > int64(limit):
+	case !complete:
+		k.lacksPages = true
+	case was.UnloadedLen() > 0:
+		k.lacksString = true
+	default:
+		return was
+	}
+	return nil
+}
+
 // ElementExpiryPassed is ExpiryPassed for an element in the view.
 func (k *KeyState) ElementExpiryPassed(sub []byte) bool {
 	i, ok := k.FindElement(sub)

@@ -50,6 +50,8 @@ type Input struct {
 	// Load adds to the view of an operation that is Open. The keys of more are all that the operation has, those of the view first, and its
 	// elements only those that are to be added. After an error the operation calls Mutation.ReadMore. nil: nothing can be added.
 	Load func(more *ReadSet) error
+	// LastValues is set while the change feed wants the last values of expired keys.
+	LastValues LastValues
 	// Keyspace is set for an operation that has locked all partitions of a standalone node.
 	Keyspace Keyspace
 }

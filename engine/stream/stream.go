@@ -198,3 +198,6 @@ func New(in *object.Input, key int) *Stream {
 	k := &object.KeyState{AllElements: true}
 	return &Stream{in: in, k: k, key: key, self: writerOf(in, k)}
 }
+
+// Now returns the time of the operation, in ms since the Unix epoch.
+func (s *Stream) Now() int64 { return s.in.Now() }

@@ -34,6 +34,8 @@ type Restoring struct {
 	Tier *tier.Options
 	// Forget names saved state that is not valid any more.
 	Forget []string
+	// States is saved state that the restored node starts with, by name.
+	States map[string][]byte
 	// Check may refuse the restored store; it may be nil.
 	Check func(*engine.Store) error
 	// CheckRing may refuse the restored ring, or return warnings; it may be nil. It is not called for a backup without a ring.
@@ -144,7 +146,7 @@ func (r *Restoring) change(s *engine.Store, out *Restored) error {
 			return err
 		}
 	}
-	if err := dropRegisters(s); err != nil {
+	if err := errors.Join(r.SaveStates(s), dropRegisters(s)); err != nil {
 		return err
 	}
 	for old, id := range out.ids {
@@ -166,6 +168,14 @@ func (r *Restoring) change(s *engine.Store, out *Restored) error {
 		out.Warnings = append(out.Warnings, warnings...)
 	}
 	return member.Restore(s, out.Ring, out.Node, out.Renamed)
+}
+
+// SaveStates saves States in a restored store.
+func (r *Restoring) SaveStates(s *engine.Store) (err error) {
+	for name, state := range r.States {
+		err = errors.Join(err, s.SaveState(name, state))
+	}
+	return err
 }
 
 // dropRegisters deletes the promises and entries of all partitions. The nodes were copied at different times, so their votes do not fit together.

@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
@@ -33,6 +34,7 @@ import (
 type outboxRole struct {
 	asks    *ask.Exchange
 	feed    *driver.Feed
+	gap     *driver.Gap
 	archive *driver.Archive
 
 	cancel  context.CancelFunc // nil until start
@@ -54,16 +56,20 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 	if err != nil {
 		return err
 	}
+	r.gap = driver.OpenGap(n.store, n.log)
 	n.settings.watch(func(cfg *conf.Config) {
 		r.archive.Want(cfg.BackupContinuous)
 		var filter *outbox.Filter
 		var classes command.EventClass
 		if cfg.FeedDB != 0 {
 			classes = command.EventClassesOf(cfg.FeedEvents) &^ command.EventMiss
-			filter = &outbox.Filter{DB: uint8(cfg.FeedDB), Classes: outbox.Class(classes), Prefixes: cfg.FeedPrefixList()}
+			filter = &outbox.Filter{DB: uint8(cfg.FeedDB), Classes: outbox.Class(classes), Prefixes: cfg.FeedPrefixList(), ValueBytes: int(cfg.FeedValueBytes)}
+		} else {
+			r.gap.Follow(0) // before the first write without a record
 		}
 		n.events.SetFeed(classes)
 		box.SetFilter(filter)
+		r.gap.Follow(uint8(cfg.FeedDB))
 		box.SetMaxBytes(cfg.OutboxMaxBytes)
 	})
 	return nil
@@ -93,12 +99,16 @@ func (n *Node) archivedCluster() (id string, leaving bool) {
 func (r *outboxRole) start(ctx context.Context, cfg conf.Config, n *Node) {
 	ctx, r.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	host := driver.Node{Core: n.core, Store: n.store, Asks: r.asks, Log: n.log}
-	r.feed = driver.NewFeed(host, server.LayoutOf(cfg.OneSlotDatabases()), func() *feed.Settings {
+	diskBytes := machineOf(cfg).DiskBytes
+	r.feed = driver.NewFeed(host, server.LayoutOf(cfg.OneSlotDatabases()), r.gap, func() *feed.Settings {
 		now := n.settings.current()
 		if now.FeedDB == 0 {
 			return nil
 		}
-		return &feed.Settings{DB: uint8(now.FeedDB), Streams: now.FeedStreams, KeepMillis: now.FeedKeep.Milliseconds()}
+		return &feed.Settings{
+			DB: uint8(now.FeedDB), Streams: now.FeedStreams, KeepMillis: now.FeedKeep.Milliseconds(), MaxBytes: now.FeedLimit(diskBytes),
+			OlderMembers: !n.core.AllHave(wire.FeatureLevel8),
+		}
 	})
 	r.running.Go(func() { r.feed.Run(ctx) })
 	r.archive.Attach(host)
@@ -137,11 +147,11 @@ func (n *Node) checkFeed(db uint8) error {
 	if !n.reachesAll() {
 		return errors.New("the feed can be turned on only while all nodes are reachable")
 	}
-	foreign := false
+	foreign, used := false, false
 	for cursor, more := uint64(0), true; more && !foreign; more = cursor != 0 {
 		var err error
 		cursor, err = n.core.Keyspace().Scan(keyspace.All, db, cursor, 1000, func(name []byte, t object.Type) {
-			foreign = foreign || !outbox.IsStream(name) || t != object.TypeStream
+			foreign, used = foreign || !outbox.IsStream(name) || t != object.TypeStream, true
 		})
 		if err != nil {
 			return fmt.Errorf("look for keys in database %d: %w", db, err)
@@ -149,6 +159,9 @@ func (n *Node) checkFeed(db uint8) error {
 	}
 	if foreign {
 		return fmt.Errorf("the feed needs a database of its own, but database %d has other keys: choose an empty database", db)
+	}
+	if used { // the nodes that have turned that feed off may be gone, or have run an older release
+		n.outbox.gap.Owe()
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/backup/restorer"
+	"github.com/rondokv/rondo/internal/outbox/driver"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
 )
@@ -32,6 +33,7 @@ var ErrRestored = errors.New("a backup has been restored")
 func Restoring(cfg conf.Config) backup.Restoring {
 	// These states are valid only for the node that wrote them.
 	r := backup.Restoring{Dir: cfg.Dir, Forget: []string{countsState, clockState, configState}}
+	r.States = map[string][]byte{driver.GapState: driver.RestoredGap()}
 	r.CheckRing = func(s *engine.Store, d *founding.Document) ([]string, error) {
 		return checkOwnLevels(cfg, s, d.Document, nil)
 	}

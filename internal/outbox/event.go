@@ -35,6 +35,16 @@ type Filter struct {
 	DB       uint8 // has the feed's streams, and causes no events
 	Classes  Class
 	Prefixes []string // empty: all keys
+	// ValueBytes is the size up to which an expired key's event has its last value; 0: never.
+	ValueBytes int
+}
+
+// LastValueLimit implements object.LastValues.
+func (f *Filter) LastValueLimit(key object.KeyRef) int {
+	if !f.covers(ClassExpired, key) {
+		return 0
+	}
+	return f.ValueBytes
 }
 
 func (f *Filter) covers(class Class, key object.KeyRef) bool {
@@ -49,8 +59,9 @@ func (f *Filter) covers(class Class, key object.KeyRef) bool {
 
 // Event is a keyspace event. A flush has its slots in place of the key's name.
 type Event struct {
-	Name []byte
-	Key  object.KeyRef
+	Name  []byte
+	Key   object.KeyRef
+	Value Value
 }
 
 const flushName = "flush"
@@ -64,12 +75,21 @@ func (e *Event) Flushed() (first, last object.Slot, ok bool) {
 }
 
 // Append adds the event to a payload.
-func (e *Event) Append(payload []byte) []byte { return appendEvent(payload, e.Name, e.Key) }
+func (e *Event) Append(payload []byte) []byte { return appendEvent(payload, e.Name, e.Key, e.Value) }
 
-func appendEvent[S string | []byte](dst []byte, name S, key object.KeyRef) []byte {
-	dst = slices.Grow(dst, len(name)+len(key.Name)+2+binary.MaxVarintLen32)
-	dst = append(binary.AppendUvarint(dst, uint64(len(name))), name...)
-	return append(binary.AppendUvarint(append(dst, key.DB), uint64(len(key.Name))), key.Name...)
+// hasValue is a bit in the byte of an event's database.
+const hasValue = 0x80
+
+func appendEvent[S string | []byte](dst []byte, name S, key object.KeyRef, value Value) []byte {
+	dst = appendBytes(slices.Grow(dst, len(name)+len(key.Name)+2+binary.MaxVarintLen32), name)
+	if len(value) == 0 {
+		return appendBytes(append(dst, key.DB), key.Name)
+	}
+	return appendBytes(appendBytes(append(dst, key.DB|hasValue), key.Name), value)
+}
+
+func appendBytes[S ~string | ~[]byte](dst []byte, b S) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
 var errEvents = errors.New("outbox: the events of a record are malformed")
@@ -89,6 +109,9 @@ func ParseEvents(dst []Event, payload []byte) ([]Event, error) {
 func cutEvent(payload []byte) (e Event, rest []byte, _ error) {
 	r := codec.NewReader(payload, errEvents)
 	e = Event{Name: r.Bytes(), Key: object.KeyRef{DB: r.Uint8(), Name: r.Bytes()}}
+	if e.Key.DB&hasValue != 0 {
+		e.Key.DB, e.Value = e.Key.DB&^hasValue, r.Bytes()
+	}
 	rest = r.Rest()
 	return e, rest, r.Err()
 }
@@ -115,8 +138,19 @@ func (e *Events) Err() error {
 
 // Add adds an event of a key.
 func (e *Events) Add(class Class, name string, key object.KeyRef) {
+	e.AddWithValue(class, name, key, nil)
+}
+
+// maxValueBytes is the size of a payload from which it gets no more values. So values leave room for the other events of a write.
+const maxValueBytes = maxEventBytes / 4
+
+// AddWithValue is Add for an event that may have a value.
+func (e *Events) AddWithValue(class Class, name string, key object.KeyRef, value Value) {
+	if len(e.Payload) >= maxValueBytes {
+		value = nil
+	}
 	if e.Filter.covers(class, key) && e.Err() == nil {
-		e.Payload = appendEvent(e.Payload, name, key)
+		e.Payload = appendEvent(e.Payload, name, key, value)
 	}
 }
 
@@ -132,7 +166,7 @@ func (e *Events) AddFlush(dbs object.DBSet, first, last object.Slot) {
 	for db := range dbs.All() {
 		if db != e.Filter.DB && e.Filter.Classes&ClassGeneric != 0 {
 			slots := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(nil, uint16(first)), uint16(last))
-			e.Payload = appendEvent(e.Payload, flushName, object.KeyRef{DB: db, Name: slots})
+			e.Payload = appendEvent(e.Payload, flushName, object.KeyRef{DB: db, Name: slots}, nil)
 		}
 	}
 }

@@ -56,3 +56,18 @@ func FuzzParseEvents(f *testing.F) {
 		}
 	})
 }
+
+func TestValuesNeverRefuseAWrite(t *testing.T) {
+	const events = 100
+	all, value := Events{Filter: &Filter{DB: 9, Classes: ClassExpired}}, Value(appendBytes(appendBytes(nil, stringField), make([]byte, 1<<20)))
+	for range events {
+		all.AddWithValue(ClassExpired, "expired", object.KeyRef{DB: 3, Name: []byte("k")}, value)
+	}
+	got, err := ParseEvents(nil, all.Payload)
+	if err != nil || all.Err() != nil || len(got) != events {
+		t.Fatalf("%d events: %v, %v", len(got), err, all.Err())
+	}
+	if first, last := got[0], got[events-1]; first.Key.DB != 3 || string(first.Value) != string(value) || last.Key.DB != 3 || last.Value != nil {
+		t.Errorf("the first event has %d bytes in database %d, and the last event %d bytes", len(first.Value), first.Key.DB, len(last.Value))
+	}
+}

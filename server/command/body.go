@@ -27,6 +27,7 @@ import (
 //	        = node u64 | kind u8 | rest                kind 12: kind 7 or 8, with Options.Node
 //	        = limit hlc u64 | excuse u64 | as kind 5    kind 13: a Repeat with FirstRun.Limit
 //	        = key | oldest ms u64 | count | entry ...  kind 14: a FeedAppend; an entry is count | bytes ...
+//	        = max bytes u64 | reset after ms u64 | as kind 14    kind 15: a FeedAppend with FeedOptions; it needs wire.FeatureLevel8
 //	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
@@ -54,6 +55,8 @@ const (
 	bodyNode       = 12
 	bodyCovering   = 13
 	bodyFeed       = 14
+
+	bodyFeedOptions = 15
 )
 
 // Invocation is a command as its parser gets it.
@@ -221,7 +224,9 @@ func (r *bodyReader) kind(kind byte) Op {
 	case bodyExport:
 		return r.export()
 	case bodyFeed:
-		return r.feedAppend()
+		return r.feedAppend(FeedOptions{})
+	case bodyFeedOptions:
+		return r.feedAppend(FeedOptions{MaxBytes: r.Uint64(), ResetAfter: r.Uint64()})
 	case bodyWatch:
 		return NewWatch(r.keys())
 	case bodyDatedWatch:

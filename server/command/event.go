@@ -50,6 +50,8 @@ type Event struct {
 	Class EventClass
 	Name  string
 	Key   object.KeyRef
+
+	value outbox.Value // of an expired key, for the change feed only
 }
 
 // Eventful is implemented by operations that tell which events they caused. The answer counts once the operation is stored, and until it is
@@ -69,7 +71,7 @@ func AddEvents(to *outbox.Events, op Op) {
 		op = r.op
 	}
 	for _, e := range eventsOf(op) {
-		to.Add(outbox.Class(e.Class), e.Name, e.Key)
+		to.AddWithValue(outbox.Class(e.Class), e.Name, e.Key, e.value)
 	}
 }
 
@@ -192,7 +194,9 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 		}
 		t.after = (t.before || t.changed) && !t.deleted
 		if t.expired && t.changed {
-			o.add(EventExpired, "expired", t)
+			if o.wanted&EventExpired != 0 {
+				o.events = append(o.events, Event{Class: EventExpired, Name: "expired", Key: t.key, value: outbox.LastValue(in, t.key, &v.Keys[i])})
+			}
 			if !t.expires && !t.persists && !t.deleted { // the sweep would report the expiry again; what it hides stays hidden
 				ends = append(ends, object.Change{Key: i, SetExpiry: true})
 			}

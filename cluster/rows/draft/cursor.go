@@ -21,6 +21,9 @@ func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok boo
 		d.showNamed(e.Sub)
 		return nil, true
 	case r == nil:
+		if d.expired() { // see View
+			complete = d.all && checked
+		}
 		if complete {
 			d.showLive()
 		}
@@ -55,7 +58,8 @@ func (d *Key) View() []object.KeyState {
 	if d.collection == nil {
 		return d.view[:]
 	}
-	if d.uncounted() || k.Mixed() { // the type that shows depends on all elements
+	// The type that shows may depend on all elements. So does the last value of an expired hash.
+	if d.uncounted() || k.Mixed() || d.all && d.expired() {
 		d.shown, k.AllElements = d.shown[:0], d.all || d.cleared
 		for l := range d.byName.leaves {
 			for _, e := range d.byName.leaves[l].entries {
@@ -76,6 +80,12 @@ func (d *Key) View() []object.KeyState {
 	}
 	k.Elements, k.Runs = d.shown, d.runs
 	return d.view[:]
+}
+
+// expired reports whether the key's expiry hides all its elements.
+func (d *Key) expired() bool {
+	k := d.State()
+	return k.ExpiryPassed() && k.Row.HasElements && !k.Exists()
 }
 
 // show adds an element to the view, as if it were stored.

@@ -123,7 +123,7 @@ func (r *Restorer) mergeShare(ctx context.Context, o order) (object.NodeID, erro
 			Dir: dir, Members: s.members, Replay: replay, PartitionSlots: d.Slots, Node: self, DiskReserve: r.o.DiskReserve, Progress: r.progress,
 			Wants: func(p ring.Partition) bool { return placed.Owns(p, ring.NodeID(self)) },
 			Prepare: func(store *engine.Store) error {
-				return errors.Join(r.o.Restoring.Check(store), member.Restore(store, d, self, false))
+				return errors.Join(r.o.Restoring.Check(store), r.o.Restoring.SaveStates(store), member.Restore(store, d, self, false))
 			},
 			Finish: func(store *engine.Store) error {
 				warnings, err := r.o.Fit(store, s.ring(), d.Document)

@@ -27,7 +27,7 @@ type Options struct {
 	Name    string // of the cluster
 	Standby backup.Standby
 	Storage repository.Options
-	// Restoring has the fields Forget, Check, CheckRing and Warn for every restore.
+	// Restoring has the fields Forget, States, Check, CheckRing and Warn for every restore.
 	Restoring backup.Restoring
 	// Fit adapts the settings in a merged store to the new ring, and returns warnings. was is nil for a backup without a ring.
 	Fit func(s *engine.Store, was, now *ring.Document) (warnings []string, err error)

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -17,11 +18,12 @@ type Feed struct {
 	runner
 	layout   command.Layout
 	settings func() *feed.Settings
+	gap      *Gap
 }
 
 // NewFeed returns a feed that does not run yet. settings is feed.Host.Settings.
-func NewFeed(n Node, layout command.Layout, settings func() *feed.Settings) *Feed {
-	f := &Feed{layout: layout, settings: settings}
+func NewFeed(n Node, layout command.Layout, gap *Gap, settings func() *feed.Settings) *Feed {
+	f := &Feed{layout: layout, settings: settings, gap: gap}
 	f.Node, f.reader, f.ownPause, f.sparePause = n, "feed", 50*time.Millisecond, 250*time.Millisecond
 	f.relay = outbox.Relay{
 		Section: &n.Core.Outbox().Feed, Host: n,
@@ -32,8 +34,31 @@ func NewFeed(n Node, layout command.Layout, settings func() *feed.Settings) *Fee
 
 // Run returns when ctx has ended.
 func (f *Feed) Run(ctx context.Context) {
-	f.relay.Sink = feed.Sink{Host: feedHost{f, ctx}, Layout: f.layout}
+	sink := feed.Sink{Host: feedHost{f, ctx}, Layout: f.layout}
+	f.relay.Sink = sink
+	var resets sync.WaitGroup
+	resets.Go(func() { f.announceGaps(ctx, sink) })
 	f.run(ctx)
+	resets.Wait()
+}
+
+// resetPause lets the other nodes start the feed too, so that one reset serves them all. The writes of the gap become visible meanwhile.
+const resetPause = 250 * time.Millisecond
+
+// announceGaps appends a reset whenever the node owes one. It returns when ctx has ended.
+func (f *Feed) announceGaps(ctx context.Context, sink feed.Sink) {
+	self, _, _ := f.Store.Identity()
+	for {
+		version, err := f.gap.await(ctx)
+		if err != nil {
+			return
+		}
+		ended := outbox.ID{HLC: f.Core.Now(), Node: self}
+		if sleep.For(ctx, resetPause) != nil || sink.Reset(ended) != nil { // it fails only if the node is stopping
+			return
+		}
+		f.gap.announced(version)
+	}
 }
 
 // Drain waits until this node has delivered its events, or ctx ends. Its peers would deliver them only after their patience.

@@ -4,6 +4,9 @@
 //
 //	event NAME  db N  key KEY     stamp STAMP  prev ID
 //	event flush db N  slots A-B   stamp STAMP  prev ID
+//	event reset db N  key STREAM  stamp STAMP  prev ITS-OWN-ID
+//
+// An expired key's last value comes before prev: the field value for a string, and the fields field:NAME for a hash.
 //
 // See docs/feed.md and docs/design/feed.md.
 package feed

@@ -25,9 +25,13 @@ func entriesOf(records []outbox.Record, layout command.Layout, streams int) (_ [
 		}
 		for i, e := range events {
 			text := strconv.AppendUint(AppendStamp(make([]byte, 0, stampLen+2), r.ID, i), uint64(e.Key.DB), 10)
+			more, err := e.Value.AppendFields(nil)
+			if err != nil {
+				return nil, err
+			}
 			add := func(slot object.Slot, field, value []byte) {
 				n := StreamOf(slot, streams)
-				all[n] = append(all[n], entry{event, e.Name, db, text[stampLen:], field, value, stamp, text[:stampLen]})
+				all[n] = append(all[n], append(entry{event, e.Name, db, text[stampLen:], field, value, stamp, text[:stampLen]}, more...))
 			}
 			first, last, flush := e.Flushed()
 			switch slot := layout.Slot(e.Key); {
@@ -43,6 +47,14 @@ func entriesOf(records []outbox.Record, layout command.Layout, streams int) (_ [
 		}
 	}
 	return all, nil
+}
+
+// resetEntry returns the entry that announces a gap in stream n. It names the stream as its key, because consumers expect a db and a key.
+func resetEntry(db uint8, n int, id outbox.ID) entry {
+	return entry{
+		[]byte("event"), []byte(command.FeedReset), []byte("db"), strconv.AppendUint(nil, uint64(db), 10), []byte("key"), StreamName(n),
+		[]byte("stamp"), AppendStamp(nil, id, 0),
+	}
 }
 
 // StreamOf returns the number of the stream that has the events of a slot.

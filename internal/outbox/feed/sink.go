@@ -19,6 +19,9 @@ type Settings struct {
 	DB         uint8
 	Streams    int
 	KeepMillis int64
+	MaxBytes   int64 // of all streams together; 0: no limit
+	// OlderMembers says that a member lacks wire.FeatureLevel8. It could not run an append with a limit or a reset.
+	OlderMembers bool
 }
 
 // Host is the node of a Sink. Its methods may block.
@@ -55,8 +58,27 @@ func (s Sink) Deliver(records []outbox.Record) error {
 	if err != nil {
 		return err
 	}
+	return s.appendAll(settings, streams, 0)
+}
+
+// Reset appends a reset entry to each stream, unless the stream has just got one that is later than gap. gap has the time at which the gap
+// ended, and the node. Like Deliver, it returns nil while the feed is off.
+func (s Sink) Reset(gap outbox.ID) error {
+	settings := s.Host.Settings()
+	if settings == nil {
+		return nil
+	}
+	streams := make([][]entry, settings.Streams)
+	for n := range streams {
+		streams[n] = []entry{resetEntry(settings.DB, n, gap)}
+	}
+	return s.appendAll(settings, streams, uint64(gap.HLC.UnixMilli()))
+}
+
+// appendAll appends the entries of each stream. resetAfter is that of command.FeedOptions.
+func (s Sink) appendAll(settings *Settings, streams [][]entry, resetAfter uint64) error {
 	for ; settings != nil && slices.ContainsFunc(streams, func(es []entry) bool { return len(es) > 0 }); settings = s.Host.Settings() {
-		if err := s.appendSome(settings, streams); err != nil && !s.Host.Pause(err) {
+		if err := s.appendSome(settings, streams, resetAfter); err != nil && !s.Host.Pause(err) {
 			return err
 		}
 	}
@@ -64,19 +86,19 @@ func (s Sink) Deliver(records []outbox.Record) error {
 }
 
 // appendSome appends the first entries of each stream, and removes the stored entries from streams.
-func (s Sink) appendSome(settings *Settings, streams [][]entry) (failure error) {
+func (s Sink) appendSome(settings *Settings, streams [][]entry, resetAfter uint64) (failure error) {
 	var requests, trims []*dynamo.Request
 	var numbers []int
 	for n, entries := range streams {
 		if len(entries) > 0 {
-			requests, numbers = append(requests, s.appending(settings, n, entries[:fitting(entries)])), append(numbers, n)
+			requests, numbers = append(requests, s.appending(settings, n, entries[:fitting(entries)], resetAfter)), append(numbers, n)
 		}
 	}
 	s.Host.Run(requests)
 	for i, n := range numbers {
 		err := requests[i].Err
 		if refusal(err) { // a full disk takes the trim alone, which may be all that can free it
-			trims = append(trims, s.appending(settings, n, nil))
+			trims = append(trims, s.appending(settings, n, nil, 0))
 		}
 		if err == nil {
 			err = requests[i].Op.(*operation).err
@@ -92,11 +114,14 @@ func (s Sink) appendSome(settings *Settings, streams [][]entry) (failure error) 
 }
 
 // appending returns the request that appends entries to stream n, and trims it.
-func (s Sink) appending(settings *Settings, n int, entries []entry) *dynamo.Request {
+func (s Sink) appending(settings *Settings, n int, entries []entry, resetAfter uint64) *dynamo.Request {
 	oldest, level := uint64(max(s.Host.Now().UnixMilli()-settings.KeepMillis, 0)), quorum.Choice{Level: quorum.Quorum}
 	key := object.KeyRef{DB: settings.DB, Name: StreamName(n)}
-	op := &operation{op: command.NewFeedAppend(key, oldest, entries)}
-	return &dynamo.Request{Op: op, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
+	op := command.NewFeedAppend(key, oldest, entries)
+	if !settings.OlderMembers {
+		op.SetOptions(command.FeedOptions{MaxBytes: uint64(settings.MaxBytes) / uint64(settings.Streams), ResetAfter: resetAfter})
+	}
+	return &dynamo.Request{Op: &operation{op: op}, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
 }
 
 // refusal reports whether an operation has failed although its replicas answer.

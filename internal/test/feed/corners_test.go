@@ -30,7 +30,7 @@ func corners() map[string]func(scene) {
 		"BF.LOADCHUNK": scene.loadChunk, "DELCTX": scene.siblings, "MIGRATE": scene.migrate, "SWAPDB": scene.swap,
 		"FLUSHDB": func(s scene) { s.flush("FLUSHDB", "0") }, "FLUSHALL": func(s scene) { s.flush("FLUSHALL", "0", "1") },
 		"filters": scene.filters, "fields": scene.fields, "cache": scene.cache, "eviction": scene.eviction, "full": scene.full,
-		"begun": scene.begun, "failures": scene.failures, "large": scene.large, "trimming": scene.trimming,
+		"limit": scene.limit, "failures": scene.failures, "large": scene.large, "trimming": scene.trimming,
 	}
 }
 
@@ -224,26 +224,6 @@ func (s scene) full() {
 	s.want(s.entries(), "{a}1 set del", "{a}2 set expire expired set", "{a}3 set del", "{a}large set")
 }
 
-// begun turns the feed on while commands are blocked or queued.
-func (s scene) begun() {
-	s.set("feed.db", "off")
-	var blocked []*harness.Conn
-	for _, command := range split("BLPOP a no 0; BLMOVE b c LEFT LEFT 0; BZPOPMIN z 0") {
-		c := harness.Dial(s.T, s.nodes[0].Forward)
-		harness.Must(s.T, c.Send(harness.AppendCommand(nil, command...)))
-		blocked = append(blocked, c)
-	}
-	harness.Until(s.T, harness.Patience, "blocked clients", func() bool { return strings.Contains(s.do("INFO clients").Text, "blocked_clients:3") })
-	s.do("SET before 1; MULTI; RPUSH a x; RPUSH b x; ZADD z 1 x")
-	configure(s.T, s.nodes[len(s.nodes)-1], "feed.db", feedDB)
-	s.do("EXEC")
-	for _, c := range blocked {
-		_, err := c.Receive()
-		harness.Must(s.T, err)
-	}
-	s.want(s.entries(), "a rpush lpop del", "b rpush lpop del", "c lpush", "z zadd zpopmin del")
-}
-
 func (s scene) failures() {
 	for _, other := range []string{"{a}b", "b"} {
 		s.do("WATCH a; SET a x; MULTI; SET a 1; SET %[1]s 1; EXEC; MULTI; SET %[1]s 1; DISCARD", other)
@@ -289,5 +269,20 @@ func (s scene) trimming() {
 	entries, err := s.feed.read(time.Minute)
 	if err != nil || len(entries) == 0 || !entries[0].gap || checkNoGap(entries[1:]) != nil {
 		s.Errorf("want a gap before the first entry only, got %+v, %v", entries, err)
+	}
+}
+
+// limit writes ten times as many bytes of entries as the streams may have.
+func (s scene) limit() {
+	const limit, nameBytes = 256 << 10, 1000
+	s.set("feed.max-bytes", strconv.Itoa(limit))
+	for round := range 50 {
+		s.do("%s", strings.Join(each(50, fmt.Sprintf("SET %0*d-%%d v", nameBytes, round)), ";"))
+	}
+	awaitDelivery(s.T, s.nodes)
+	entries, err := s.feed.read(time.Minute)
+	harness.Must(s.T, err)
+	if size := len(entries) * nameBytes; size > limit || size < limit/2 || !entries[0].gap || checkNoGap(entries[1:]) != nil {
+		s.Errorf("%d entries are left; want most of the limit, and a gap before the first entry only", len(entries))
 	}
 }

@@ -108,6 +108,7 @@ type key struct{ db, name string }
 type entry struct {
 	key
 	event, slots, stamp string
+	value               string // the further fields, as "name=value name=value"
 	stream              int
 	gap                 bool // its field prev is not the id that the consumer has read before
 }
@@ -136,11 +137,14 @@ func (c *consumer) read(wait time.Duration) (entries []entry, err error) {
 	for _, stream := range replies[1].Elems {
 		n := slices.Index(c.streams, stream.Elems[0].Text)
 		for _, e := range stream.Elems[1].Elems {
-			f := make(map[string]string)
+			f, value := make(map[string]string), []string(nil)
 			for pair := range slices.Chunk(e.Elems[1].Elems, 2) {
-				f[pair[0].Text] = pair[1].Text
+				name := pair[0].Text
+				if f[name] = pair[1].Text; name == "value" || strings.HasPrefix(name, "field:") {
+					value = append(value, name+"="+f[name])
+				}
 			}
-			entries = append(entries, entry{key{f["db"], f["key"]}, f["event"], f["slots"], f["stamp"], n, f["prev"] != c.cursors[n]})
+			entries = append(entries, entry{key{f["db"], f["key"]}, f["event"], f["slots"], f["stamp"], strings.Join(value, " "), n, f["prev"] != c.cursors[n]})
 			c.cursors[n] = e.Elems[0].Text
 		}
 	}

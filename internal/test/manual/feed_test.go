@@ -37,11 +37,67 @@ func TestFeedOnCluster(t *testing.T) {
 
 	c := dial(t, ring.Nodes[0].Forward)
 	c.want("OK", "config set feed.db off")
+	newFeedRig(t, ring.Nodes).permissions()
 	c.want("OK", "config set feed.db 15") // its streams are no obstacle
 	ring.Nodes[2].Stop()
 	c.await("ring_nodes_alive:2", "info ring")
 	c.want("all nodes are reachable", "config set feed.db 14")
 	c.want("OK", "config set feed.db off")
+}
+
+// The programs run with the newest redis-py and with Debian's. They use the first node until it dies.
+func TestFeedProgramsOutliveTheirNode(t *testing.T) {
+	t.Parallel()
+	ring := harness.StartRing(t, 3, fewPartitions())
+	f := newFeedRig(t, ring.Nodes[1:])
+	f.data.want("OK", "config set feed.db 15 feed.expired-values 1kb")
+	f.data.want(":1", "bf.add early-filter x")
+	var mirrors []client
+	var outputs []string
+	for i, python := range []string{testenv.Python(t), debianPython(t)} {
+		redis, nodes := harness.StartRedis(t), []string{"redis://" + ring.Nodes[0].Forward, "redis://" + ring.Nodes[1].Forward}
+		mirror := dial(t, redis.Addr)
+		mirror.want("OK", "set stale v")
+		f.program(python, mirrorSource(t), append([]string{"redis://" + redis.Addr}, nodes...)...)
+		// With a group of its own, each worker prints each session.
+		_, output := f.program(python, strings.Replace(workerSource(t), `"logout"`, fmt.Sprintf(`"group%d"`, i), 1), append([]string{"worker1"}, nodes...)...)
+		mirrors, outputs = append(mirrors, mirror), append(outputs, output)
+	}
+	round := func(r string) {
+		for _, command := range []string{
+			"set string @", "rpush list @", "sadd set @", "zadd zset 1 @", "xadd stream * f @", "pfadd hll @", "bf.add filter @", "json.set doc $ 1",
+			"hset hash f @ brief v", "hpexpire hash 100 fields 1 brief", "hexpire hash 9000 fields 1 f", "set session:@ user-@ px 100",
+		} {
+			f.data.await(`^[^-]`, strings.ReplaceAll(command, "@", r))
+		}
+		for i, mirror := range mirrors {
+			for _, command := range []string{"get string", "lrange list 0 -1", "smembers set", "zrange zset 0 -1", "xrange stream - +"} {
+				mirror.await(r, command)
+			}
+			mirror.await(`^\*2 f `+r, "hgetall hash")
+			mirror.await(":7", "dbsize")
+			harness.Until(t, 2*harness.Patience, "the worker prints the session", func() bool {
+				return strings.Contains(read(t, outputs[i]), fmt.Sprintf("log out b'session:%s' b'user-%[1]s'", r))
+			})
+		}
+		f.feed.await("pending :0 .* pending :0", "xinfo groups "+feedStream)
+	}
+	round("before")
+	ring.Nodes[0].Kill()
+	f.data.await("ring_nodes_alive:2", "info ring")
+	for _, output := range outputs {
+		harness.Until(t, harness.Patience, "the worker changes its node", func() bool { return strings.Contains(read(t, output), "trying the next node") })
+	}
+	round("after")
+}
+
+// debianPython returns the Python that has Debian's redis-py.
+func debianPython(t *testing.T) string {
+	const python = "/usr/bin/python3"
+	if exec.CommandContext(t.Context(), python, "-c", "import redis").Run() != nil {
+		testenv.Missing(t, "Debian's python3-redis")
+	}
+	return python
 }
 
 func TestLeaveWaitsForTheOutbox(t *testing.T) {
@@ -102,19 +158,22 @@ func (f feedRig) start() {
 	}
 }
 
-// program starts the program under a heading of the page. It returns the process, and the file with its output.
-func (f feedRig) program(heading string, addresses *strings.Replacer) (*os.Process, string) {
-	_, section, _ := strings.Cut(read(f.t, docs+feedPage), "## "+heading+"\n")
+func workerSource(t *testing.T) string { return sourceUnder(t, "Act on expired sessions") }
+func mirrorSource(t *testing.T) string { return sourceUnder(t, "Keep a copy of the data") }
+
+// sourceUnder returns the program under a heading of the page.
+func sourceUnder(t *testing.T, heading string) string {
+	_, section, _ := strings.Cut(read(t, docs+feedPage), "## "+heading+"\n")
 	_, source, _ := strings.Cut(section, "```python\n")
 	source, _, _ = strings.Cut(source, "```")
-	for _, url := range regexp.MustCompile(`redis://[^"]*`).FindAllString(source, -1) {
-		if addresses.Replace(url) == url {
-			f.t.Fatalf("the test cannot point %s to its own server", url)
-		}
-	}
+	return source
+}
+
+// program starts a program. It returns the process, and the file with its output.
+func (f feedRig) program(python, source string, args ...string) (*os.Process, string) {
 	out, err := os.Create(filepath.Join(f.t.TempDir(), "output"))
 	harness.Must(f.t, err)
-	cmd := exec.CommandContext(f.t.Context(), testenv.Server(f.t, "REDIS_PYTHON"), "-c", addresses.Replace(source), "worker1")
+	cmd := exec.CommandContext(f.t.Context(), python, append([]string{"-c", source}, args...)...)
 	cmd.Stdout, cmd.Stderr = out, out
 	harness.Must(f.t, cmd.Start())
 	f.t.Cleanup(func() {
@@ -130,10 +189,10 @@ func (f feedRig) sessions() {
 	for _, command := range []string{"set other v px 50", "set session:1 v", "del session:1", "set session:2 v px 100"} {
 		f.data.want("^[+:]", command)
 	}
-	_, output := f.program("Act on expired sessions", strings.NewReplacer("127.0.0.1:7379", "worker:secret@"+f.nodes[0].Forward))
+	_, output := f.program(testenv.Python(f.t), workerSource(f.t), "worker1", "redis://worker:secret@"+f.nodes[0].Forward)
 	harness.Until(f.t, harness.Patience, "the program prints a line", func() bool { return strings.Contains(read(f.t, output), "\n") })
 	f.feed.await("pending :0 .* lag :0", "xinfo groups "+feedStream)
-	if got := read(f.t, output); strings.ReplaceAll(got, "log out session:2\n", "") != "" {
+	if got := read(f.t, output); strings.ReplaceAll(got, "log out b'session:2' None\n", "") != "" {
 		f.t.Errorf("the program prints %q", got)
 	}
 }
@@ -141,7 +200,11 @@ func (f feedRig) sessions() {
 func (f feedRig) copy() {
 	redis := harness.StartRedis(f.t)
 	mirror := dial(f.t, redis.Addr)
-	process, _ := f.program("Keep a copy of the data", strings.NewReplacer("127.0.0.1:7379", f.nodes[0].Forward, "127.0.0.1:6390", redis.Addr))
+	start := func() *os.Process {
+		process, _ := f.program(testenv.Python(f.t), mirrorSource(f.t), "redis://"+redis.Addr, "redis://"+f.nodes[0].Forward)
+		return process
+	}
+	process := start()
 	mirror.await("hello", "get greeting")
 	f.data.want(":1", "hset h f v")
 	f.data.want("OK", "rename greeting moved")
@@ -160,6 +223,15 @@ func (f feedRig) copy() {
 	f.write("next")
 	harness.Must(f.t, process.Signal(syscall.SIGCONT))
 	mirror.await(":4", "dbsize")
+
+	f.write("after-the-gap")
+	mirror.await(":5", "dbsize") // so the position is behind the gap
+	harness.Must(f.t, process.Kill())
+	mirror.want("OK", "set own v")
+	f.write("while-down")
+	start()
+	mirror.await(":1", "exists while-down")
+	mirror.want(":1", "exists own") // the restart has copied only the changes
 }
 
 func (f feedRig) missedEntries() {

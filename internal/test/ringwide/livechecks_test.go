@@ -41,6 +41,9 @@ func standaloneChecks() checks {
 		"tracking-table-max-keys":   checkTrackedKeys,
 		"latency-tracking":          replies("no", "CONFIG RESETSTAT; PING; LATENCY HISTOGRAM ping", "*0\r\n"),
 
+		"feed.max-bytes":      checkFeedLimit,
+		"feed.expired-values": checkExpiredValues,
+
 		"latency-tracking-info-percentiles": replies("12.5", "PING; INFO latencystats", "_ping:p12.5="),
 		"slowlog-log-slower-than": func(x *trial) {
 			x.set("-1")
@@ -288,4 +291,35 @@ func checkTrackedKeys(x *trial) {
 	await(x.T, "four keys are tracked", tracks("4"))
 	x.set("1")
 	await(x.T, "one key is tracked", tracks("1"))
+}
+
+// feedAfter turns the feed on, sends some commands, and returns the feed's entries once they have a text.
+func (x *trial) feedAfter(commands, text string) (entries string) {
+	x.configure("feed.db", "15")
+	x.do(commands)
+	await(x.T, "the feed has the entry", func() bool {
+		entries = x.do("SELECT 15; XRANGE rondo:feed:0 - +")
+		x.do("SELECT 0")
+		return strings.Contains(entries, text)
+	})
+	return entries
+}
+
+func checkFeedLimit(x *trial) {
+	key := strings.Repeat("k", 40<<10)
+	x.causes("64kb", func() (trimmed bool) {
+		for _, end := range []string{"first", "second", "third"} {
+			key += "+"
+			trimmed = strings.Count(x.feedAfter("SET "+key+end+" v", key+end), key[:40<<10]) < 3
+		}
+		return trimmed
+	})
+}
+
+func checkExpiredValues(x *trial) {
+	key := "k"
+	x.causes("1kb", func() bool {
+		key += "k"
+		return strings.Contains(x.feedAfter("SET "+key+" last-value PX 50", fmt.Sprintf("expired\r\n$2\r\ndb\r\n$1\r\n0\r\n$3\r\nkey\r\n$%d\r\n", len(key))), "last-value")
+	})
 }

@@ -19,6 +19,7 @@ type ExpiryOp struct {
 
 	counts bool             // it reads the number of the live fields
 	hash   *object.KeyState // in the view, if the hash may end with this operation
+	value  outbox.Value     // of the expired key
 }
 
 // RemovesKey reports whether an operation is or embeds the ExpiryOp of a whole key.
@@ -55,7 +56,9 @@ func (o *ExpiryOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}
 	if len(o.Fields) == 0 && k.ExpiryPassed() {
 		// The key may have been written since it expired, or have been empty before. Its expiry would stay in the row for ever then.
-		o.Expired = k.HidesExpired()
+		if o.Expired = k.HidesExpired(); o.Expired {
+			o.value = outbox.LastValue(in, o.Key[0], k)
+		}
 		m.Expire(0, 0)
 	}
 	for _, sub := range o.Fields {
@@ -70,6 +73,6 @@ func (o *ExpiryOp) AddEvents(to *outbox.Events) {
 	if len(o.Fields) > 0 {
 		to.AddExpiredFields(o.Key[0], o.hash != nil && len(o.hash.Row.Summaries) > 0 && !o.hash.Exists())
 	} else if o.Expired {
-		to.Add(outbox.ClassExpired, "expired", o.Key[0])
+		to.AddWithValue(outbox.ClassExpired, "expired", o.Key[0], o.value)
 	}
 }
