@@ -37,6 +37,8 @@ type outboxRole struct {
 	gap     *driver.Gap
 	archive *driver.Archive
 
+	diskBytes int64 // of the data directory's file system; 0: unknown
+
 	cancel  context.CancelFunc // nil until start
 	running sync.WaitGroup
 }
@@ -56,7 +58,7 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 	if err != nil {
 		return err
 	}
-	r.gap = driver.OpenGap(n.store, n.log)
+	r.gap, r.diskBytes = driver.OpenGap(n.store, n.log), machineOf(cfg).DiskBytes
 	n.settings.watch(func(cfg *conf.Config) {
 		r.archive.Want(cfg.BackupContinuous)
 		var filter *outbox.Filter
@@ -70,9 +72,19 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 		n.events.SetFeed(classes)
 		box.SetFilter(filter)
 		r.gap.Follow(uint8(cfg.FeedDB))
-		box.SetMaxBytes(cfg.OutboxMaxBytes)
+		box.SetMaxBytes(r.maxBytes(cfg))
 	})
 	return nil
+}
+
+// maxBytes returns the limit of the outbox. A node with maxmemory evicts keys when its disk fills, so the default must not let a backlog of
+// the feed fill a small disk.
+func (r *outboxRole) maxBytes(cfg *conf.Config) int64 {
+	const share = 12
+	if cfg.FeedDB == 0 || cfg.MaxMemory == 0 || r.diskBytes == 0 || cfg.OutboxMaxBytes != conf.Default().OutboxMaxBytes {
+		return cfg.OutboxMaxBytes
+	}
+	return min(cfg.OutboxMaxBytes, r.diskBytes/share)
 }
 
 // site is driver.ArchiveOptions.Site.
@@ -99,14 +111,13 @@ func (n *Node) archivedCluster() (id string, leaving bool) {
 func (r *outboxRole) start(ctx context.Context, cfg conf.Config, n *Node) {
 	ctx, r.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	host := driver.Node{Core: n.core, Store: n.store, Asks: r.asks, Log: n.log}
-	diskBytes := machineOf(cfg).DiskBytes
 	r.feed = driver.NewFeed(host, server.LayoutOf(cfg.OneSlotDatabases()), r.gap, func() *feed.Settings {
 		now := n.settings.current()
 		if now.FeedDB == 0 {
 			return nil
 		}
 		return &feed.Settings{
-			DB: uint8(now.FeedDB), Streams: now.FeedStreams, KeepMillis: now.FeedKeep.Milliseconds(), MaxBytes: now.FeedLimit(diskBytes),
+			DB: uint8(now.FeedDB), Streams: now.FeedStreams, KeepMillis: now.FeedKeep.Milliseconds(), MaxBytes: now.FeedLimit(r.diskBytes),
 			OlderMembers: !n.core.AllHave(wire.FeatureLevel8),
 		}
 	})
@@ -211,7 +222,7 @@ func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, fai
 	s := section.Stats()
 	o := adminapi.Outbox{
 		Reader: reader, State: adminapi.ReaderOff, Records: s.Records, Bytes: s.Bytes, Delivered: s.Delivered,
-		MaxBytes: n.settings.current().OutboxMaxBytes, Full: on && n.core.Outbox().Full(section),
+		MaxBytes: n.outbox.maxBytes(n.settings.current()), Full: on && n.core.Outbox().Full(section),
 	}
 	if on {
 		o.State = adminapi.ReaderOn
@@ -233,7 +244,7 @@ func outboxFigures(o adminapi.Outbox) []figure {
 		figureOf("enabled", "1 while this node stores records for the reader.", b2i(o.State == adminapi.ReaderOn)),
 		figureOf("records", "Records of writes in the outbox, including copies for other nodes.", o.Records),
 		figureOf("bytes", "Size of the records in the outbox.", o.Bytes),
-		figureOf("max_bytes", "The setting outbox.max-bytes.", o.MaxBytes),
+		figureOf("max_bytes", "The limit of the outbox, from outbox.max-bytes.", o.MaxBytes),
 		figureOf("full", "1 while the outbox is at its limit.", b2i(o.Full)),
 		figureOf("lag_seconds", "Age of the oldest record that this node has yet to deliver.", float64(o.LagMs)/1000),
 		figureOf("delivered_records_total", "Records that this node has delivered.", o.Delivered),
