@@ -14,7 +14,7 @@ import (
 
 // bindAt adds the flag --at, which sets *at. The zero time stands for the latest restorable time. REQUIRES: cmd has its RunE.
 func bindAt(cmd *cobra.Command, at **time.Time) {
-	const usage = "use the data as it was just before this `time`, such as \"2027-01-02 14:07 UTC\", \"10 minutes ago\" or latest; needs backup.continuous"
+	const usage = "use the data as it was just before this `time`, such as \"2027-01-02 14:07 UTC\", \"10 minutes ago\", a feed entry's stamp or latest; needs backup.continuous"
 	given := ""
 	cmd.Flags().Func("at", usage, func(text string) (err error) {
 		given, *at = strings.TrimSpace(text), new(time.Time)

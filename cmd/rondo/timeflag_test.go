@@ -10,7 +10,7 @@ import (
 func TestUnquotedTime(t *testing.T) {
 	for want, times := range map[string][]string{
 		"quotes":              {"10 minutes ago", "2027-01-03 16:10:55", "16:10:55 2027-01-03", "4:10 pm", "16:10 UTC", "5m ago"},
-		"name the repository": {"now x.rdb", "16:10 monday"},
+		"name the repository": {"now x.rdb", "16:10 monday", "2027-01-03T16:10+01:00 x.rdb", "2027-01-03T16:10+01:00 first"},
 	} {
 		for _, text := range times {
 			if code, _, errs := command(t, nil, strings.Fields("export --at "+text)...); code == 0 || !strings.Contains(errs, want) {

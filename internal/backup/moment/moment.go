@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 	_ "time/tzdata" // a container may have no zone files
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // Format returns a time in UTC, as RFC 3339 with milliseconds.
@@ -18,6 +20,10 @@ func Format(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000
 var (
 	errForm = errors.New(`expected a time such as 2027-01-02T14:07:12Z, "2027-01-02 15:07 Europe/Paris", 14:07, "10 minutes ago" or latest`)
 
+	errEntryID = errors.New("the id of a feed entry is later than its write: give the entry's stamp")
+
+	feedStamp   = regexp.MustCompile(`(?i)^[0-9a-f]{40}$`)
+	entryID     = regexp.MustCompile(`^\d{13}-\d+$`)
 	unixSeconds = regexp.MustCompile(`^@?(\d{10}(?:\.\d+)?)$`)
 	unixMillis  = regexp.MustCompile(`^@?(\d{13})$`)
 	agePart     = regexp.MustCompile(`(?i)^(?:(\d+(?:\.\d+)?) ?|an? )(ms|milliseconds?|s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?|w|weeks?)(?:,? (?:and )?|(\d)|$)`)
@@ -25,14 +31,21 @@ var (
 	wholeHour   = regexp.MustCompile(`(?i)((?:^| )\d\d?) ?([ap]m)\b`)
 	dateWord    = regexp.MustCompile(`(?i)^(\d.*|today|yesterday)$`)
 	offset      = regexp.MustCompile(`(?i)^(?:utc|gmt)?([+-])(0?\d|1[0-4])(?::?([0-5]\d))?$`)
+	// The abbreviations of the zone database. Those that are also words need capitals, since they could be the name of a backup.
+	abbreviation = regexp.MustCompile(`^(?:(?i:utc|gmt|(?:a[cewk]?|[cehimnp]|nz)[sd]t|[bjks]st|[ce]es?t|(?:hk|pk|sas|chs)t|msk|wib|wita)|[MW]ES?T|[CEW]AT|WIT)$`)
 )
 
-// Parse reads a time, and cuts it to milliseconds. A text without a zone is in the zone of now.
+// Parse reads a time or the stamp of a feed entry, and cuts it to milliseconds. A text without a zone is in the zone of now.
 func Parse(text string, now time.Time) (t time.Time, err error) {
 	text = strings.Join(strings.Fields(text), " ")
 	age, relative := strings.CutSuffix(strings.ToLower(text), " ago")
 	var d time.Duration
 	switch {
+	case feedStamp.MatchString(text):
+		reading, _ := strconv.ParseUint(text[:16], 16, 64) // the pattern has checked it
+		t = time.UnixMilli(object.HLC(reading).UnixMilli())
+	case entryID.MatchString(text):
+		err = errEntryID
 	case relative, agePart.MatchString(age):
 		d, err = parseAge(age)
 		t = now.Add(-d)
@@ -84,11 +97,11 @@ func parseCalendar(text string, now time.Time) (time.Time, error) {
 	for word := range strings.FieldsSeq(strings.ReplaceAll(strings.Replace(text, m[0], " ", 1), ",", " ")) {
 		if _, isName := parseAny(word, "Jan", "January", "Mon", "Monday"); isName || dateWord.MatchString(word) {
 			date = append(date, strings.ToLower(word))
-		} else {
+		} else if !strings.EqualFold(word, "at") {
 			zones = append(zones, word)
 		}
 	}
-	if len(zones) == 2 && offset.MatchString(zones[0]) { // as in "+0100 CET"
+	if len(zones) == 2 && offset.MatchString(zones[0]) && (abbreviation.MatchString(zones[1]) || offset.MatchString(zones[1])) { // as in "+0100 CET"
 		zones = zones[:1]
 	}
 	z, err := parseZone(strings.Join(zones, ""), now)
