@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // ExpectLocation says how the location of a backup repository is written.
@@ -47,7 +48,32 @@ func parsePublicKeys(text string) (string, bool) {
 // hasPrivateKey reports whether someone has pasted a private key of age into a value, which errors must then not repeat.
 func hasPrivateKey(text string) bool { return strings.Contains(text, "AGE-SECRET-KEY-") }
 
+const (
+	day            = 24 * time.Hour
+	timeOfDay      = "15:04"
+	expectSchedule = "an interval from 10s to 365d, a daily time in UTC such as 03:00, or off"
+)
+
+// parseSchedule returns the normal form of backup.schedule.
+func parseSchedule(text string) (string, bool) {
+	if at, err := time.Parse(timeOfDay, text); err == nil {
+		return at.Format(timeOfDay), true
+	}
+	every, ok := span{lo: 10 * time.Second, hi: 365 * day}.parse(text)
+	return formatDuration(every), ok
+}
+
+// BackupTimes returns backup.schedule: a backup is due offset after each multiple of every since the Unix epoch. Both are 0 if it is off.
+func (c Config) BackupTimes() (every, offset time.Duration) {
+	if at, err := time.Parse(timeOfDay, c.BackupSchedule); err == nil {
+		return day, time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute
+	}
+	every, _ = time.ParseDuration(c.BackupSchedule) // an empty text is 0
+	return every, 0
+}
+
 func backupSettings() []Setting {
+	schedule, keep := func(c *Config) *string { return &c.BackupSchedule }, func(c *Config) *time.Duration { return &c.BackupKeep }
 	return []Setting{
 		{
 			Name: "backup.to", Group: groupBackup,
@@ -69,8 +95,16 @@ func backupSettings() []Setting {
 				func(text string) (string, bool) { return text, !strings.ContainsRune(text, 0) && !hasPrivateKey(text) }),
 		}, {
 			Name: "backup.continuous", Group: groupBackup, Runtime: true, Ring: true,
-			Doc:   "Upload every write to `backup.to`, so that a backup can be [restored to any later time](backup.md#restore-to-any-second).",
+			Doc:   "Upload every write to `backup.to`, and make a backup whenever one is needed, so that the cluster can be [restored to any second](backup.md#restore-to-any-second).",
 			codec: boolean(func(c *Config) *bool { return &c.BackupContinuous }),
+		}, {
+			Name: "backup.schedule", Group: groupBackup, Runtime: true, Ring: true,
+			Doc:   "When the cluster [backs up by itself](backup.md#schedule-backups) to `backup.to`.",
+			codec: withWord(textCodec(KindText, expectSchedule, schedule, parseSchedule), expectSchedule, Off, "", schedule),
+		}, {
+			Name: "backup.keep", Group: groupBackup, Runtime: true, Ring: true,
+			Doc:   "How far back you can restore. The cluster [deletes older backups](backup.md#schedule-backups), including manual backups. With `off`, it deletes nothing.",
+			codec: withWord(duration("", span{lo: 10 * time.Second, hi: 3650 * day}, keep), "a duration from 10s to 3650d, such as 14d, or off", Off, 0, keep),
 		}, {
 			Name: "backup.endpoint", Group: groupBackup, Secret: true, Private: true,
 			Doc:   "URL of the S3 server. Not set: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",

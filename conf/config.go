@@ -144,7 +144,9 @@ type Config struct {
 
 	BackupTo           string // see BackupLocation; empty: backups stay in Dir
 	BackupContinuous   bool
-	BackupEndpoint     string // URL of the S3 server; empty: from the environment, or Amazon's
+	BackupSchedule     string        // see BackupTimes; empty: off
+	BackupKeep         time.Duration // 0: off
+	BackupEndpoint     string        // URL of the S3 server; empty: from the environment, or Amazon's
 	BackupRegion       string
 	BackupCA           string // PEM file
 	BackupAccessKey    string
@@ -351,6 +353,12 @@ func (c Config) Validate() error {
 	}
 	if c.BackupContinuous && c.BackupTo == "" {
 		errs = append(errs, &Error{Setting: "backup.continuous", Value: "yes", Expected: "no, unless backup.to names a repository"})
+	}
+	if c.BackupSchedule != "" && c.BackupTo == "" {
+		errs = append(errs, &Error{Setting: "backup.schedule", Value: c.BackupSchedule, Expected: "off, unless backup.to names a repository"})
+	}
+	if c.BackupKeep != 0 && c.BackupTo == "" {
+		errs = append(errs, &Error{Setting: "backup.keep", Value: formatDuration(c.BackupKeep), Expected: "off, unless backup.to names a repository"})
 	}
 	errs = append(errs, c.checkTLS()...)
 	errs = append(errs, c.backupS3().check()...)

@@ -133,7 +133,7 @@ func TestEverySettingByEveryWay(t *testing.T) {
 		if strings.HasPrefix(s.Name, "cluster.replica-") {
 			continue // the same: TestClusterReplicaAddress
 		}
-		if s.Name == "backup.continuous" {
+		if s.Name == "backup.continuous" || s.Name == "backup.schedule" || s.Name == "backup.keep" {
 			continue // the same: TestContinuousBackupIsChecked in internal/node
 		}
 		if s.Group == groupTier {

@@ -11,14 +11,14 @@ func (c Config) KeepsLocal(name string) bool {
 	return slices.Contains(strings.Split(c.LocalSettings, ","), name)
 }
 
-// mayBeLocal reports whether a node may ignore the ring's value. Access, keyspace rules and the outbox's readers are safe only if all nodes agree on them.
+// mayBeLocal reports whether a node may ignore the ring's value. Access, keyspace rules, backups and the feed are safe only if all nodes agree on them.
 func (s Setting) mayBeLocal() bool {
-	return s.Ring && !s.Secret && s.Name != "keyspaces" && s.Name != "backup.continuous" && !strings.HasPrefix(s.Name, "feed.")
+	return s.Ring && !s.Secret && s.Name != "keyspaces" && !strings.HasPrefix(s.Name, "backup.") && !strings.HasPrefix(s.Name, "feed.")
 }
 
 // settingNames reads the names of ring-wide settings: a,b or [a, b]. They print in ascending order.
 func settingNames(field func(*Config) *string) codec {
-	const expects = "names of ring-wide settings such as maxmemory,transfer.rate, except requirepass, users, keyspaces, backup.continuous and feed.*"
+	const expects = "names of ring-wide settings such as maxmemory,transfer.rate, except requirepass, users, keyspaces, backup.* and feed.*"
 	return textCodec(KindList, expects, field, func(text string) (string, bool) {
 		var names []string
 		for _, name := range listWords(text) {

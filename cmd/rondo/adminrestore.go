@@ -27,7 +27,8 @@ node. The name "latest" stands for the newest backup. With --at, the continuous 
 restored to that time, and no name is needed.
 
 Each node downloads its part beside its present data. When all nodes are ready, they restart
-on the restored data. The backup's users and cluster-wide settings apply too.
+on the restored data. The backup's users and cluster-wide settings apply too, and the
+command first names those that change. With --dry-run it stops there.
 If the command fails or is interrupted before that, the cluster is unchanged.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -49,9 +50,10 @@ If the command fails or is interrupted before that, the cluster is unchanged.`,
 	f.BoolVar(&req.Replace, "replace", false, "restore although the cluster has keys, and delete them")
 	f.BoolVar(&req.Rename, "rename", false, "restore although the backup is of a cluster with another cluster.name")
 	f.BoolVar(&req.Reshape, "reshape", false, "keep this cluster's members, racks and replica count even if it has as many nodes as the backup")
+	f.BoolVar(&r.dryRun, "dry-run", false, "download the backup and name the users and settings that would change, but do not switch")
 	f.BoolVar(&cancel, "cancel", false, "delete the downloads of a restore whose command was killed")
 	f.BoolVar(&finish, "finish", false, "switch only the node at --addr, which has missed the switch of the other nodes")
-	cmd.MarkFlagsMutuallyExclusive("cancel", "finish")
+	cmd.MarkFlagsMutuallyExclusive("cancel", "finish", "dry-run")
 	return r.bind(cmd, false, false)
 }
 
@@ -60,6 +62,7 @@ type ringRestore struct {
 	adminFlags
 	id       string
 	reshaped bool
+	dryRun   bool
 }
 
 func (r *ringRestore) post(ctx context.Context, req adminapi.RestoreRequest) (*adminapi.RestoreStatus, []byte, error) {
@@ -98,6 +101,14 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 	if err != nil {
 		return r.giveUp(ctx, err)
 	}
+	body, err := json.MarshalIndent(p, "", "  ")
+	if err != nil {
+		return r.giveUp(ctx, err)
+	}
+	if r.dryRun {
+		_, _, err := r.post(ctx, adminapi.RestoreRequest{Step: adminapi.RestoreCancel})
+		return errors.Join(err, r.print(append(body, '\n'), "The backup can be restored. The cluster is unchanged, because of --dry-run.\n"))
+	}
 	switched, _, err := r.post(context.WithoutCancel(ctx), adminapi.RestoreRequest{Step: adminapi.RestoreSwitch})
 	if err != nil {
 		// The nodes may have switched, so their downloads must stay.
@@ -109,10 +120,6 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 		}
 	}
 	if err := r.awaitRestart(ctx, p.Nodes); err != nil {
-		return err
-	}
-	body, err := json.MarshalIndent(p, "", "  ")
-	if err != nil {
 		return err
 	}
 	return r.print(append(body, '\n'), restoreTable(p, r.nodeNames(ctx)))

@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // newRepository makes the commands that work on a backup repository without a node.
@@ -177,7 +180,7 @@ remaining backup needs. It is safe to run during a backup.`,
 				return err
 			}
 			policy.Names = args[min(1, len(args)):]
-			done, err := repo.Prune(cmd.Context(), policy)
+			done, err := pruneInTurn(cmd.Context(), repo, policy, p.err)
 			if err != nil {
 				return err
 			}
@@ -191,6 +194,22 @@ remaining backup needs. It is safe to run during a backup.`,
 	})
 	cmd.Flags().BoolVar(&policy.DryRun, "dry-run", false, "show the result, and delete nothing")
 	return o.bind(cmd)
+}
+
+// pruneInTurn waits while another prune is running, because the cluster may prune by itself at any time.
+func pruneInTurn(ctx context.Context, repo *repository.Repository, policy repository.Policy, notes io.Writer) (repository.Pruned, error) {
+	for pause := time.Second; ; pause = min(2*pause, 15*time.Second) {
+		done, err := repo.Prune(ctx, policy)
+		if !errors.Is(err, repository.ErrBusy) {
+			return done, err
+		}
+		if pause == time.Second {
+			_, _ = fmt.Fprintln(notes, "Waiting, because another prune is running.") // only a note
+		}
+		if sleep.For(ctx, pause+rand.N(pause)) != nil { // two waiting prunes must not meet again
+			return done, err
+		}
+	}
 }
 
 // parseAge reads a positive duration, which may be a number of days.

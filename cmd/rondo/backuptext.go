@@ -142,7 +142,7 @@ func archivesText(archives []*repository.Archive) (text string) {
 			}
 		}
 		if a.Live && !a.Growing {
-			text += fmt.Sprintf("\nThe cluster with the id %q needs a backup before its new writes can be restored: run rondo admin backup.\n", a.Ring)
+			text += fmt.Sprintf("\nThe cluster with the id %q needs a backup before its new writes can be restored. If it makes none by itself, see rondo status.\n", a.Ring)
 		}
 	}
 	return text

@@ -40,8 +40,8 @@ type Restoring struct {
 	Check func(*engine.Store) error
 	// CheckRing may refuse the restored ring, or return warnings; it may be nil. It is not called for a backup without a ring.
 	CheckRing func(*engine.Store, *founding.Document) (warnings []string, err error)
-	// Warn returns more warnings about the restored store; it may be nil.
-	Warn func(*engine.Store) []string
+	// Adopt may change the settings in the restored store, and returns more warnings; it may be nil.
+	Adopt func(*engine.Store) (warnings []string, err error)
 	// Progress is told how many bytes of all are in place.
 	Progress func(done, all int64)
 }
@@ -52,7 +52,7 @@ type Restored struct {
 	Ring     *founding.Document // nil: it will make one of its own
 	Manifest *Manifest
 	Renamed  bool     // the ring has another name than in the backup, and does not dial the old addresses
-	Warnings []string // of Restoring.Warn and CheckRing
+	Warnings []string // of Restoring.Adopt and CheckRing
 
 	ids map[object.NodeID]object.NodeID // the new ids of the members
 }
@@ -154,8 +154,12 @@ func (r *Restoring) change(s *engine.Store, out *Restored) error {
 			return err
 		}
 	}
-	if r.Warn != nil {
-		out.Warnings = r.Warn(s)
+	if r.Adopt != nil {
+		warnings, err := r.Adopt(s)
+		if err != nil {
+			return err
+		}
+		out.Warnings = warnings
 	}
 	if out.Ring == nil {
 		return nil

@@ -163,6 +163,9 @@ func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	if row.Name == "backup.continuous" && value == "yes" && !now.BackupContinuous && now.BackupTo == "" {
 		return errors.New("the continuous backup needs a repository: start all nodes with backup.to first")
 	}
+	if (row.Name == "backup.schedule" || row.Name == "backup.keep") && value != row.Get(*now) && value != conf.Off && now.BackupTo == "" {
+		return errors.New("automatic backups and prunes need a repository: start all nodes with backup.to first")
+	}
 	chooses := row.Name == "feed.prefixes" && value != now.FeedPrefixes || row.Name == "feed.events" && value != now.FeedEvents
 	if chooses && now.FeedDB != 0 && !s.ring.reachesAll() {
 		return errors.New("the feed's keys and events can change only while all nodes are reachable")

@@ -37,23 +37,8 @@ func Restoring(cfg conf.Config) backup.Restoring {
 	r.CheckRing = func(s *engine.Store, d *founding.Document) ([]string, error) {
 		return checkOwnLevels(cfg, s, d.Document, nil)
 	}
-	r.Warn = func(s *engine.Store) []string { return continuousWarnings(cfg, s) }
+	r.Adopt = func(s *engine.Store) ([]string, error) { return dropKeep(cfg, s) }
 	return r
-}
-
-// continuousWarnings asks for a backup if the restored node will archive its writes. No earlier backup has the cluster's new id.
-func continuousWarnings(cfg conf.Config, s stateStore) []string {
-	const setting = "backup.continuous"
-	on := cfg.BackupContinuous
-	if c, err := restoredCatalog(s); err == nil && !cfg.KeepsLocal(setting) {
-		if text, found := c.Snapshot().Get(catalog.Settings, setting); found {
-			on = text == "yes"
-		}
-	}
-	if !on {
-		return nil
-	}
-	return []string{"the continuous backup needs a new backup of the restored cluster: run rondo admin backup after the restore"}
 }
 
 // switchToRestored replaces the store if a restore was ready when the node stopped.
@@ -79,6 +64,9 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 			running = m.View().Document
 		}
 		return checkOwnLevels(cfg, s, d.Document, running)
+	}
+	restoring.Adopt = func(s *engine.Store) ([]string, error) {
+		return adoptCatalog(n.settings.own(), n.catalog.Snapshot(), s)
 	}
 	return restorer.New(restorer.Options{
 		Log: n.log, Self: id, Client: n.advertise, Name: cfg.ClusterName,

@@ -137,6 +137,7 @@ func (n *Node) drain(ctx context.Context) error {
 // Stop notifies the other nodes, closes the client ports, lets commands under way finish until ctx ends, and makes everything
 // durable.
 func (n *Node) Stop(ctx context.Context) error {
+	n.schedule.stop()
 	n.sentinel.stop(ctx)
 	n.probe.stop()
 	var errs []error
@@ -178,6 +179,7 @@ func (n *Node) release(ctx context.Context) error {
 	}
 	n.watch.Wait()
 	n.probe.close()
+	n.schedule.close()
 	n.outbox.close()
 	n.expiry.close()
 	n.publisher.close()

@@ -102,8 +102,8 @@ func TestLiveSettingsTakeEffect(t *testing.T) {
 		if row.Name == "disk.reserve" {
 			continue // it belongs to the store; package test/fulldisk shows its effect
 		}
-		if strings.HasPrefix(row.Name, "feed.") || row.Name == "outbox.max-bytes" || row.Name == "backup.continuous" {
-			continue // package test/manual shows their effect
+		if strings.HasPrefix(row.Name, "feed.") || row.Name == "outbox.max-bytes" || strings.HasPrefix(row.Name, "backup.") {
+			continue // the packages test/manual and test/backups show their effect
 		}
 		if row.Name == "import.mode" {
 			continue // package test/migrate shows its effect
@@ -270,6 +270,11 @@ func TestContinuousBackupIsChecked(t *testing.T) {
 		cfg.BackupContinuous = true
 		if err := cfg.Validate(); (err != nil) != (c.to == "") {
 			t.Errorf("a configuration with %+v: %v", c, err)
+		}
+		for _, name := range []string{"backup.schedule", "backup.keep"} {
+			if err := s.Set([]server.ConfigItem{{Name: name, Value: "24h"}}); (err != nil) != (c.to == "") {
+				t.Errorf("CONFIG SET %s with %+v: %v", name, c, err)
+			}
 		}
 	}
 }

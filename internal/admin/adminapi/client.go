@@ -33,6 +33,12 @@ const ChangeTimeout = 25 * time.Second
 // CompactTimeout is how long a node waits for the compactions that precede a backup.
 const CompactTimeout = 15 * time.Minute
 
+// LatestTimeout is how long a restore to the latest time waits for the uploads of the last writes.
+const LatestTimeout = 45 * time.Second
+
+// turnTimeout is how long a node waits for an automatic backup to give way.
+const turnTimeout = 3 * time.Minute
+
 const (
 	getTimeout    = 5 * time.Second
 	maxReplyBytes = 64 << 20
@@ -73,7 +79,9 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	}
 	timeout := ChangeTimeout + getTimeout
 	if _, backup := request.(BackupRequest); backup {
-		timeout += CompactTimeout
+		timeout += turnTimeout + CompactTimeout
+	} else if restore, ok := request.(RestoreRequest); ok && restore.Step == RestoreBegin {
+		timeout += LatestTimeout
 	}
 	c = c.prepared(ctx)
 	ctx, cancel := context.WithTimeout(ctx, timeout)

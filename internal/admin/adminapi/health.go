@@ -252,6 +252,9 @@ func (j *judgement) liveMembers(members []Member) {
 	for _, reader := range Readers(live) {
 		j.outboxes(live, reader)
 	}
+	if some := where(live, func(m *Member) bool { return m.BackupProblem != "" }); len(some) > 0 { // clients are served all the same
+		j.find(Healthy, some[0].BackupProblem+" The schedule runs on "+j.names(some[:1])+".", "")
+	}
 }
 
 // copies finds replicas that are behind. Partitions that were not compared yet are no fault, and neither are the hints that a slow

@@ -51,6 +51,8 @@ type BackupRequest struct {
 	// Only between nodes: the step of a backup that pauses transactions, and why that backup is given up.
 	Step  string `json:"step,omitempty"`
 	Error string `json:"error,omitempty"`
+	// Automatic says that the schedule asks, and no admin command. Only between nodes.
+	Automatic bool `json:"automatic,omitempty"`
 }
 
 // BackupLocal as BackupRequest.To keeps the backup in the data directories, even if backup.to is set.
@@ -88,6 +90,10 @@ type NodeBackup struct {
 	ClosedPartitions int `json:"partitions_closed,omitempty"`
 	// Compacting says that the node frees disk space for a backup. Only answers to steps have it.
 	Compacting bool `json:"compacting,omitempty"`
+	// Only in answers to the steps with which automatic backups and admin commands take turns.
+	Busy     bool `json:"busy,omitempty"`
+	Starting bool `json:"starting,omitempty"`
+	Empty    bool `json:"empty,omitempty"`
 
 	// Only for a backup to a repository.
 	ID       string `json:"id,omitempty"`

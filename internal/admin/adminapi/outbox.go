@@ -134,9 +134,9 @@ func (j *judgement) lagText(some []Member, reader string) string {
 // archive describes the continuous backup. It changes no verdict: clients are served, and the remedy may be a rolling restart.
 func (j *judgement) archive(having func(func(Outbox) bool) []Member) {
 	if len(having(func(o Outbox) bool { return o.RangeEnded })) > 0 {
-		j.find(Healthy, "The restorable range has ended, so new writes cannot be restored. Begin a new range with rondo admin backup.", "")
+		j.find(Healthy, "The restorable range has ended, so new writes cannot be restored. An automatic backup will begin a new range.", "")
 	} else if len(having(func(o Outbox) bool { return o.RangeMissing })) > 0 {
-		j.find(Healthy, "The continuous backup lacks its first backup of this cluster, so new writes cannot be restored. Run rondo admin backup.", "")
+		j.find(Healthy, "The continuous backup lacks its first backup of this cluster, so new writes cannot be restored. The cluster makes that backup by itself.", "")
 	} else if age := RestorableAge(having(func(Outbox) bool { return true })); age >= time.Minute {
 		j.find(Healthy, fmt.Sprintf("The newest restorable time is %v old, because most replicas of some keys are down or fail to upload.", age.Round(time.Second)), "")
 	}

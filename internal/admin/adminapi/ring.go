@@ -153,6 +153,8 @@ type Member struct {
 
 	Tier TierState `json:"tier,omitempty"` // empty without a tier
 
+	BackupProblem string `json:"backup_problem,omitempty"` // as in NodeStats
+
 	Outboxes []Outbox `json:"outboxes,omitempty"` // as in NodeStats
 
 	Leaving        bool   `json:"leaving,omitempty"`

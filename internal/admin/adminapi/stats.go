@@ -44,6 +44,9 @@ type NodeStats struct {
 
 	Tier Tier `json:"tier,omitzero"` // zero without a tier
 
+	// BackupProblem says in sentences why automatic backups or prunes fail or wait. Only the node that leads them has it.
+	BackupProblem string `json:"backup_problem,omitempty"`
+
 	Outboxes []Outbox `json:"outboxes,omitempty"` // one for each reader; none if the node is starting, or runs an older release
 
 	Backup *LastBackup `json:"backup,omitempty"` // nil if the node runs an older release

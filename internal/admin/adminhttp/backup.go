@@ -8,8 +8,10 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/founding"
@@ -28,6 +30,9 @@ type backups struct {
 	stop context.Context
 	end  context.CancelFunc
 	done sync.WaitGroup
+
+	backupTurn, pruneTurn turn
+	problem               atomic.Pointer[string] // adminapi.NodeStats.BackupProblem
 
 	mu      sync.Mutex
 	last    adminapi.NodeBackup
@@ -91,26 +96,41 @@ func (api *API) beginBackup(req adminapi.BackupRequest, paused *pausedBackup) er
 	if b.upload, b.joined = up, nil; up != nil {
 		b.last.Dir, b.last.ID = "", req.ID
 	}
-	b.done.Go(func() { api.makeBackup(name, paused, up) })
+	ctx, cancel := context.WithCancelCause(b.stop)
+	if up != nil {
+		up.cancel = cancel
+	}
+	b.done.Go(func() {
+		defer cancel(nil)
+		api.makeBackup(ctx, name, paused, up)
+	})
 	return nil
 }
 
 // makeBackup does this node's part of a backup. up is nil for a local backup.
-func (api *API) makeBackup(name string, paused *pausedBackup, up *upload) {
+func (api *API) makeBackup(ctx context.Context, name string, paused *pausedBackup, up *upload) {
 	b := api.backups
 	api.node.Log.Info("backup", "name", name, "state", "begun")
 	var err error
 	if up != nil {
-		err = api.uploadBackup(up, paused)
-	} else if _, err = api.takeBackup(name, paused, nil); err == nil {
+		err = api.uploadBackup(ctx, up, paused)
+	} else if _, err = api.takeBackup(ctx, name, paused, nil); err == nil {
 		api.history.succeeded()
 	}
+	if up == nil || !up.automatic {
+		b.backupTurn.hold(resultHold)
+	}
 	if err != nil {
-		api.node.Log.Error("backup", "name", name, "error", err)
 		if paused != nil {
 			paused.resume() // transactions must not wait for the disk
 		}
-		api.history.failed()
+		if cause := context.Cause(ctx); errors.Is(cause, errPreempted) {
+			err = cause
+			api.node.Log.Info("backup", "name", name, "state", "cancelled", "reason", err)
+		} else {
+			api.node.Log.Error("backup", "name", name, "error", err)
+			api.history.failed()
+		}
 		api.history.ended()
 		b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Error = adminapi.BackupFailed, err.Error() })
 		if paused != nil {
@@ -125,7 +145,7 @@ func (api *API) makeBackup(name string, paused *pausedBackup, up *upload) {
 }
 
 // takeBackup makes the copy in the data directory, and its checksums. up is nil for a local backup.
-func (api *API) takeBackup(name string, paused *pausedBackup, up *upload) (*backup.Manifest, error) {
+func (api *API) takeBackup(ctx context.Context, name string, paused *pausedBackup, up *upload) (*backup.Manifest, error) {
 	b := api.backups
 	t := api.node.Backup
 	t.Rate, t.Staged = api.node.BackupRate(), up != nil
@@ -135,7 +155,7 @@ func (api *API) takeBackup(name string, paused *pausedBackup, up *upload) (*back
 	}
 	t.Progress = func(done, all int64) { b.update(func(l *adminapi.NodeBackup) { l.Done, l.All = done, all }) }
 	copied := up.beginCheckpoint(api.servingCore())
-	return t.Take(b.stop, api.node.Store, func(d *founding.Document) {
+	return t.Take(ctx, api.node.Store, func(d *founding.Document) {
 		copied()
 		api.history.running() // not earlier: this sync would lengthen the pause
 		b.update(func(l *adminapi.NodeBackup) {
@@ -176,6 +196,11 @@ const unknownBackupText = "the node has been restarted since, or was not asked: 
 func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 	var err error
 	switch {
+	case slices.Contains([]string{stepYield, stepPreempt, stepSpare, stepIdle, stepKeys}, req.Step):
+		id, _, _ := api.node.Store.Identity()
+		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Step: req.Step}
+		api.takeTurn(req, &line)
+		return line
 	case req.Step == stepFinished:
 		api.noteFinished(req.ID)
 	case req.Step != "":
@@ -190,6 +215,7 @@ func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 	if err != nil || req.Step == stepProbe || req.Step == stepCompact {
 		id, _, _ := api.node.Store.Identity()
 		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Name: req.Name, Step: req.Step, ID: req.ID, Reaches: reachedMembers(m)}
+		api.takeTurn(req, &line)
 		line.Compacting = engine.NewDisk(api.node.Store).Shrinking()
 		if m != nil && m.Core() != nil {
 			line.ClosedPartitions = m.Core().ClosedPartitions()
@@ -270,7 +296,8 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	api.leadCompaction(r.Context())
+	api.awaitBackupTurn(r.Context())
+	api.leadCompaction(r.Context(), false)
 	refused = r.Context().Err() != nil || api.refuseBackup(w) // the compaction may have taken minutes
 	if refused {
 		return
@@ -278,7 +305,9 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 	api.backups.noteStarter(starterOf(r))
 	lead := api.leadBackup
 	if location != "" {
-		lead = func(name string) (adminapi.BackupStatus, error) { return api.leadUpload(name, location) }
+		lead = func(name string) (adminapi.BackupStatus, error) {
+			return api.leadUpload(adminapi.BackupRequest{Name: name, To: location})
+		}
 	}
 	p, err := lead(req.Name)
 	own, _ := api.backups.line("")
@@ -396,6 +425,9 @@ func (api *API) postRestore(w http.ResponseWriter, r *http.Request) {
 	case req.Step == adminapi.RestoreBegin && req.From == "":
 		http.Error(w, "the node has no setting backup.to: name the repository with --from", http.StatusBadRequest)
 		return
+	}
+	if req.Step == adminapi.RestoreBegin {
+		api.awaitTurn(r.Context(), stepSpare, sparePatience)
 	}
 	p, err := api.node.Restorer.Lead(r.Context(), req)
 	if err != nil {

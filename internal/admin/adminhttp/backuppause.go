@@ -41,7 +41,7 @@ const (
 )
 
 // leadCompaction waits until the members that are short of disk space have freed their dead rows, which the backup would keep.
-func (api *API) leadCompaction(ctx context.Context) {
+func (api *API) leadCompaction(ctx context.Context, automatic bool) {
 	if l, _ := api.backups.line(""); l.InProgress() {
 		return
 	}
@@ -49,7 +49,7 @@ func (api *API) leadCompaction(ctx context.Context) {
 	defer cancel()
 	defer context.AfterFunc(api.backups.stop, cancel)()
 	for step := stepCompact; ctx.Err() == nil; step = stepProbe {
-		p, err := api.askBackup(adminapi.BackupRequest{Step: step})
+		p, err := api.askBackup(adminapi.BackupRequest{Step: step, Automatic: automatic})
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Compacting }) {
 			return
 		}

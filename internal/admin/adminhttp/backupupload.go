@@ -27,7 +27,9 @@ const (
 // upload is this node's part of a backup to a repository.
 type upload struct {
 	*repository.Upload
-	location string
+	location  string
+	automatic bool
+	cancel    context.CancelCauseFunc // set when the backup begins
 }
 
 // beginCheckpoint notes the node's clock now, and again when end is called. It does nothing if up or core is nil.
@@ -50,8 +52,9 @@ func (b *backups) uploadOf(name string) *upload {
 	return b.upload
 }
 
-// leadUpload begins a backup of all members to a repository (docs/design/backup.md).
-func (api *API) leadUpload(name, location string) (p adminapi.BackupStatus, err error) {
+// leadUpload begins a backup of all members to the repository req.To (docs/design/backup.md).
+func (api *API) leadUpload(req adminapi.BackupRequest) (p adminapi.BackupStatus, err error) {
+	name, location := req.Name, req.To
 	if l, _ := api.backups.line(""); l.InProgress() {
 		up := api.backups.uploadOf(name)
 		if up == nil || up.location != location {
@@ -61,7 +64,7 @@ func (api *API) leadUpload(name, location string) (p adminapi.BackupStatus, err 
 		describeUpload(&p, up.Backup, location)
 		return p, err
 	}
-	if p, err = api.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe}); err != nil {
+	if p, err = api.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe, Automatic: req.Automatic}); err != nil {
 		return p, err
 	}
 	if p.Nameless > 0 {
@@ -72,7 +75,7 @@ func (api *API) leadUpload(name, location string) (p adminapi.BackupStatus, err 
 	if err != nil {
 		return p, fmt.Errorf("the backup has not begun: %w", err)
 	}
-	req := adminapi.BackupRequest{Name: name, ID: b.ID, To: location, Step: stepProbe}
+	req.ID, req.Step = b.ID, stepProbe
 	if p, err = api.joinAll(req, b); err != nil {
 		repo.Abort(api.backups.stop, b)
 		return p, fmt.Errorf("the backup has not begun: %w", err)
@@ -187,7 +190,7 @@ func (api *API) joinUpload(req adminapi.BackupRequest) error {
 	ctx, cancel := context.WithTimeout(b.stop, joinTimeout)
 	defer cancel()
 	id, _, _ := api.node.Store.Identity()
-	up := &upload{location: req.To}
+	up := &upload{location: req.To, automatic: req.Automatic}
 	repo, err := repository.Open(ctx, req.To, api.node.Storage)
 	if err == nil {
 		up.Upload, err = repo.Join(ctx, repository.Backup{Name: req.Name, ID: req.ID}.Ref(), id)
@@ -208,8 +211,8 @@ func (api *API) joinUpload(req adminapi.BackupRequest) error {
 }
 
 // uploadBackup makes a copy in the data directory, uploads it, and deletes it.
-func (api *API) uploadBackup(up *upload, paused *pausedBackup) error {
-	return api.inDataDir(func(dir string) error { return api.uploadFrom(dir, up, paused) })
+func (api *API) uploadBackup(ctx context.Context, up *upload, paused *pausedBackup) error {
+	return api.inDataDir(func(dir string) error { return api.uploadFrom(ctx, dir, up, paused) })
 }
 
 // inDataDir calls do with a name of the directory that the store has locked.
@@ -217,14 +220,14 @@ func (api *API) inDataDir(do func(dir string) error) error {
 	return engine.DirOf(api.node.Store).Do(api.node.Backup.Dir, do)
 }
 
-func (api *API) uploadFrom(dir string, up *upload, paused *pausedBackup) error {
+func (api *API) uploadFrom(ctx context.Context, dir string, up *upload, paused *pausedBackup) error {
 	b := api.backups
 	up.Rate, up.Source = api.node.BackupRate, backup.NewSource(api.node.Store)
 	up.Progress = func(stored, uploaded int64) {
 		b.update(func(l *adminapi.NodeBackup) { l.Done, l.Uploaded = stored, uploaded })
 	}
-	finished, err := up.Run(b.stop, backup.Staging(dir), func() (*backup.Manifest, error) {
-		m, err := api.takeBackup(up.Backup.Name, paused, up)
+	finished, err := up.Run(ctx, backup.Staging(dir), func() (*backup.Manifest, error) {
+		m, err := api.takeBackup(ctx, up.Backup.Name, paused, up)
 		if err == nil {
 			b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Done, l.All = adminapi.BackupUploading, 0, m.Bytes() })
 		} else if paused != nil {

@@ -173,7 +173,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 		// Damage that was repaired is no fault any more.
 		m.Starting, m.Unwritable, m.Damaged, m.ClosedPartitions = n.Starting, n.Unwritable, n.Unrepaired, n.ClosedPartitions
 		m.MovesIdleSeconds, m.Tier, m.ClockAheadMs, m.TimeUnconfirmed = n.MovesIdleSeconds, n.Tier.State, n.ClockAheadMs, n.TimeUnconfirmed
-		if !n.Starting {
+		if m.BackupProblem = n.BackupProblem; !n.Starting {
 			m.Usage, m.Outboxes = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}, n.Outboxes
 		}
 	}

@@ -159,6 +159,9 @@ func (api *API) sample() adminapi.NodeStats {
 	}
 	backups := api.BackupFigures()
 	n.Backup = &adminapi.LastBackup{SuccessMs: 1000 * backups.LastSuccess, Failed: backups.LastFailed}
+	if problem := api.backups.problem.Load(); problem != nil {
+		n.BackupProblem = *problem
+	}
 	var load server.Load
 	if s := api.node.Server(); s != nil {
 		o := server.ObserverOf(s)

@@ -53,7 +53,7 @@ func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (admin
 var errChanging = errors.New("the ring is being changed: wait with rondo admin ring wait --healthy")
 
 func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p adminapi.RestoreStatus, err error) {
-	b, err := r.find(ctx, req)
+	b, err := r.choice(ctx, req)
 	if err != nil {
 		return p, err
 	}

@@ -127,7 +127,11 @@ func (r *Restorer) mergeShare(ctx context.Context, o order) (object.NodeID, erro
 			},
 			Finish: func(store *engine.Store) error {
 				warnings, err := r.o.Fit(store, s.ring(), d.Document)
-				r.warn(o, append(warnings, r.o.Restoring.Warn(store)...))
+				if err != nil {
+					return err
+				}
+				changes, err := r.o.Restoring.Adopt(store)
+				r.warn(o, append(warnings, changes...))
 				return err
 			},
 		}.Run(ctx)

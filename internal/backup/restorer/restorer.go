@@ -27,7 +27,7 @@ type Options struct {
 	Name    string // of the cluster
 	Standby backup.Standby
 	Storage repository.Options
-	// Restoring has the fields Forget, States, Check, CheckRing and Warn for every restore.
+	// Restoring has the fields Forget, States, Check, CheckRing and Adopt for every restore.
 	Restoring backup.Restoring
 	// Fit adapts the settings in a merged store to the new ring, and returns warnings. was is nil for a backup without a ring.
 	Fit func(s *engine.Store, was, now *ring.Document) (warnings []string, err error)
@@ -138,6 +138,12 @@ func (r *Restorer) obey(o order) adminapi.NodeRestore {
 	}
 	line.Node, line.Client = member.HexID(r.o.Self), r.o.Client
 	return line
+}
+
+// Downloading reports whether this node reads a backup for a restore.
+func (r *Restorer) Downloading() bool {
+	_, line := r.state()
+	return line.Stage == adminapi.RestoreDownloading
 }
 
 func (r *Restorer) state() (order, adminapi.NodeRestore) {

@@ -159,7 +159,8 @@ func TestArchiveTurnedOffAndOn(t *testing.T) {
 		ts.work(500)
 		off := ts.work(100)
 		a.do("+OK", "CONFIG", "SET", "backup.continuous", "yes")
-		baseless := ts.work(100)
+		baseless := instant() // the automatic backup needs some seconds
+		ts.work(100)
 		from, late := a.beginRange("second"), ts.work(100)
 		a.awaitRange(from, late)
 		target := ts.checkTimes(early, from, late)
@@ -173,7 +174,7 @@ func TestArchiveIsPruned(t *testing.T) {
 	t.Parallel()
 	a := newArchived(t).launch(3, harness.Options{})
 	ts := a.startTellers()
-	first := a.beginRange("first")
+	first := a.beginOnlyRange("first")
 	for time.Since(first) < 80*time.Second { // a replay begins a minute before its backup
 		ts.work(100)
 	}
@@ -203,7 +204,7 @@ func TestArchiveRefusals(t *testing.T) {
 	fullOnly(t)
 	t.Parallel()
 	a := newArchived(t).launch(3, harness.Options{})
-	from := a.beginRange("base")
+	from := a.beginOnlyRange("base")
 	ts, gone := a.startTellers(), a.nodes[2]
 	ring, err := gone.Status()
 	harness.Must(t, err)

@@ -29,9 +29,9 @@ func TestArchiveKeepsTheLastWrites(t *testing.T) {
 		last := instant()
 		a.restoreAll(a.site, from)
 		a.startRestoreKeys(a.site, instant()).expect(1, "was restored")
+		a.awaitRangeState("missing", "new writes cannot be restored") // an empty cluster makes no backup
 		a.restoreAll(a.site, last)
 		a.do("before the restore", "GET", "b")
-		a.awaitRangeState("missing", "new writes cannot be restored")
 
 		from = a.beginRange("second")
 		if out := a.repository("list").expect(0).out.String(); strings.Contains(out, "needs a backup") {

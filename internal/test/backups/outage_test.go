@@ -4,6 +4,7 @@ package backups
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -84,9 +85,9 @@ func TestArchiveWithFullOutbox(t *testing.T) {
 	eachSize(t, func(t *testing.T, size int) {
 		a := newArchived(t).launch(size, harness.Options{})
 		a.do("+OK", "CONFIG", "SET", "outbox.max-bytes", "2mb")
-		a.awaitRangeState("missing", "lacks its first backup")
 		ts := a.startTellers()
-		from, early := a.beginRange("first"), ts.work(100)
+		a.awaitAutomatic(time.Time{})
+		from, early := instant(), ts.work(100)
 		a.awaitRange(from, early)
 		mount := a.unmount()
 		dropped := ts.work(100)
@@ -100,12 +101,19 @@ func TestArchiveWithFullOutbox(t *testing.T) {
 		a.awaitRangeState("ended", "range has ended")
 		ts.work(300)
 		ts.noneFailed()
+		files := filepath.Join(a.location, "files")
+		harness.Must(t, os.Rename(filepath.Join(a.location+".unmounted", "files"), a.location+".files"))
+		harness.Must(t, os.WriteFile(filepath.Join(a.location+".unmounted", "files"), nil, 0o600)) // so backups fail, while the archive works
 		mount()
 		a.nodes[0].Stop()
 		a.nodes[0].Start()
 		a.awaitRangeState("ended", "range has ended")
+		a.awaitStatus("The automatic backup has failed")
 		baseless := ts.work(300)
-		from, late := a.beginRange("second"), ts.work(100)
+		harness.Must(t, os.Remove(files))
+		harness.Must(t, os.Rename(a.location+".files", files))
+		a.awaitAutomatic(dropped)
+		from, late := instant(), ts.work(100)
 		a.awaitRange(from, late)
 		a.awaitRangeState("", "continuous backup: lag")
 		target := ts.checkTimes(early, from, late)

@@ -29,6 +29,15 @@ func awaitFlush(t *testing.T, repository string) string {
 	}
 }
 
+// awaitBackup waits until a backup has finished after a time in Unix seconds.
+func awaitBackup(t *testing.T, node *harness.Node, after int64) {
+	t.Helper()
+	harness.Until(t, time.Minute, "an automatic backup", func() bool {
+		finished, err := node.Metric("rondo_backup_last_success_timestamp_seconds", "")
+		return err == nil && int64(finished) > after
+	})
+}
+
 func TestUndoFlushAll(t *testing.T) {
 	t.Parallel()
 	repository, flush := filepath.Join(t.TempDir(), "backups"), ""
@@ -38,6 +47,8 @@ func TestUndoFlushAll(t *testing.T) {
 		command, want, _ := strings.Cut(step, "\n")
 		if strings.HasPrefix(command, "rondo backup list") {
 			flush = awaitFlush(t, repository)
+		} else if strings.HasPrefix(command, "redis-cli SET") {
+			awaitBackup(t, node, 0)
 		}
 		var got string
 		switch args := strings.Fields(places.Replace(times.ReplaceAllString(command, flush))); {
@@ -51,10 +62,8 @@ func TestUndoFlushAll(t *testing.T) {
 		if !strings.HasSuffix(times.ReplaceAllString(got, "TIME"), times.ReplaceAllString(strings.TrimPrefix(want, "...\n"), "TIME")) {
 			t.Fatalf("%s prints:\n%s\nthe page shows:\n%s", command, got, want)
 		}
-		if strings.HasPrefix(command, "rondo admin restore") && !strings.Contains(got, "needs a new backup") {
-			t.Errorf("the restore asks for no backup:\n%s", got)
-		}
 	}
+	awaitBackup(t, node, time.Now().Unix()) // of the restored node
 	if got := harness.Dial(t, node.Clients).Do("GET", "order:7"); !strings.Contains(got, "paid") {
 		t.Errorf("the restored key is %q", got)
 	}

@@ -32,6 +32,8 @@ func TestEveryLiveSettingHasACheck(t *testing.T) {
 		"import.mode":      {"../migrate/merge_test.go", "TestExclusiveImportsAndMergesKeepApart"},
 
 		"backup.continuous": {"../backups/ending_test.go", "TestArchiveKeepsTheLastWrites"},
+		"backup.schedule":   {"../backups/schedule_test.go", "TestScheduleAndKeep"},
+		"backup.keep":       {"../backups/schedule_test.go", "TestScheduleAndKeep"},
 	}
 	for _, name := range []string{"feed.db", "feed.prefixes", "feed.events", "feed.keep", "feed.streams", "outbox.max-bytes"} {
 		elsewhere[name] = struct{ file, test string }{"../manual/feed_test.go", "TestFeedOnCluster"}

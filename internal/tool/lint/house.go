@@ -19,7 +19,7 @@ func Rondo() Rules {
 			"engine/geo", "engine/hll", "engine/object", "engine/prefetch", "engine/stream",
 			"internal/datatype/bloom", "internal/stdx/invariants", "internal/datatype/jsonpath", "internal/datatype/jsonrows", "internal/datatype/jsonvalue", "internal/migrate/selection",
 			"internal/migrate/translate", "internal/route/order", "internal/route/progress", "internal/node/reach", "internal/route", "internal/node/sentinel/choice", "internal/sickness",
-			"internal/machine/sizing", "internal/outbox/feed", "internal/backup/archive",
+			"internal/machine/sizing", "internal/outbox/feed", "internal/backup/archive", "internal/backup/schedule",
 			"resp", "resp/aof", "resp/rdb",
 			"server/causal", "server/command", "server/rights",
 		},
