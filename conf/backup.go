@@ -100,7 +100,7 @@ func backupSettings() []Setting {
 		}, {
 			Name: "backup.schedule", Group: groupBackup, Runtime: true, Ring: true,
 			Doc:   "When the cluster [backs up by itself](backup.md#schedule-backups) to `backup.to`.",
-			codec: withWord(textCodec(KindText, expectSchedule, schedule, parseSchedule), expectSchedule, Off, "", schedule),
+			codec: withWord(textCodec(KindDuration, expectSchedule, schedule, parseSchedule), expectSchedule, Off, "", schedule),
 		}, {
 			Name: "backup.keep", Group: groupBackup, Runtime: true, Ring: true,
 			Doc:   "How far back you can restore. The cluster [deletes older backups](backup.md#schedule-backups), including manual backups. With `off`, it deletes nothing.",
