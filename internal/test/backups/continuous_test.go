@@ -17,6 +17,7 @@ import (
 type archived struct {
 	*site
 	keyFlags []string // for encryption
+	tellers  uint64   // how many were started, so that later tellers get other receipts
 }
 
 func newArchived(t *testing.T) *archived {

@@ -46,7 +46,9 @@ func (a *archived) startTellers() *tellers {
 	seed := harness.Seed(a.T)
 	for i := range 6 {
 		addr := a.nodes[i%len(a.nodes)].Forward
-		running.Go(func() { ts.serve(ctx, addr, rand.New(rand.NewPCG(seed, uint64(i)))) })
+		rng := rand.New(rand.NewPCG(seed, a.tellers))
+		a.tellers++
+		running.Go(func() { ts.serve(ctx, addr, rng) })
 	}
 	ts.work(50)
 	return ts
