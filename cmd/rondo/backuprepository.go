@@ -187,7 +187,7 @@ remaining backup needs. It is safe to run during a backup.`,
 			return o.print(prunedJSON(done, policy.DryRun), prunedText(done, policy.DryRun))
 		},
 	}
-	cmd.Flags().IntVar(&policy.Keep, "keep", 0, "keep this many of the newest finished backups of each cluster")
+	cmd.Flags().IntVar(&policy.Keep, "keep", 0, "keep this many of the newest finished backups of each cluster; automatic backups count only if they were scheduled")
 	cmd.Flags().Func("older-than", "delete only backups older than this `age`, such as 30d or 12h", func(text string) (err error) {
 		policy.OlderThan, err = parseAge(text)
 		return err

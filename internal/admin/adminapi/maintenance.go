@@ -91,9 +91,10 @@ type NodeBackup struct {
 	// Compacting says that the node frees disk space for a backup. Only answers to steps have it.
 	Compacting bool `json:"compacting,omitempty"`
 	// Only in answers to the steps with which automatic backups and admin commands take turns.
-	Busy     bool `json:"busy,omitempty"`
-	Starting bool `json:"starting,omitempty"`
-	Empty    bool `json:"empty,omitempty"`
+	Busy     bool  `json:"busy,omitempty"`
+	Starting bool  `json:"starting,omitempty"`
+	Empty    bool  `json:"empty,omitempty"`
+	KeepMs   int64 `json:"keep_ms,omitempty"` // the node's backup.keep; 0: off
 
 	// Only for a backup to a repository.
 	ID       string `json:"id,omitempty"`

@@ -32,15 +32,16 @@ type Options struct {
 
 	Advertise, Forward string // the addresses for clients
 	Description        gossip.Description
-	Replicas           int                // the setting replicas
-	MemoryLimit        int64              // the setting memory.limit
-	Backup             backup.Taking      // the settings of every backup; the API sets Name, Rate and Progress
-	BackedUp           func()             // is called when a backup in a repository has finished; it may be nil, and must not block
-	BackupRate         func() int64       // the current transfer.rate
-	BackupTo           string             // the setting backup.to
-	Storage            repository.Options // how this node reaches S3
-	ClusterName        string             // the setting cluster.name
-	NeedsLocalQuorum   func() bool        // see adminapi.Ring; nil: false
+	Replicas           int                  // the setting replicas
+	MemoryLimit        int64                // the setting memory.limit
+	Backup             backup.Taking        // the settings of every backup; the API sets Name, Rate and Progress
+	BackedUp           func()               // is called when a backup in a repository has finished; it may be nil, and must not block
+	BackupRate         func() int64         // the current transfer.rate
+	BackupKeep         func() time.Duration // the current backup.keep
+	BackupTo           string               // the setting backup.to
+	Storage            repository.Options   // how this node reaches S3
+	ClusterName        string               // the setting cluster.name
+	NeedsLocalQuorum   func() bool          // see adminapi.Ring; nil: false
 	Restorer           *restorer.Restorer
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.

@@ -196,7 +196,7 @@ const unknownBackupText = "the node has been restarted since, or was not asked: 
 func (api *API) ownBackup(req adminapi.BackupRequest) adminapi.NodeBackup {
 	var err error
 	switch {
-	case slices.Contains([]string{stepYield, stepPreempt, stepSpare, stepIdle, stepKeys}, req.Step):
+	case slices.Contains([]string{stepYield, stepPreempt, stepSpare, stepIdle, stepKeys, stepPrune}, req.Step):
 		id, _, _ := api.node.Store.Identity()
 		line := adminapi.NodeBackup{Node: member.HexID(id), Client: api.node.Advertise, Step: req.Step}
 		api.takeTurn(req, &line)
@@ -306,7 +306,7 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 	lead := api.leadBackup
 	if location != "" {
 		lead = func(name string) (adminapi.BackupStatus, error) {
-			return api.leadUpload(adminapi.BackupRequest{Name: name, To: location})
+			return api.leadUpload(adminapi.BackupRequest{Name: name, To: location}, false)
 		}
 	}
 	p, err := lead(req.Name)

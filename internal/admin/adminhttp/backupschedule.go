@@ -83,7 +83,7 @@ type scheduler struct {
 	reading, backups, prunes attempts
 	repeats                  schedule.Retry // of backups that succeed, but stay due
 	backedUp, dueSince       time.Time
-	obstacle                 string // why the due backup waits
+	obstacle, pruneObstacle  string // why the due backup or prune waits
 }
 
 // attempts has the failures of one kind of job since its last success.
@@ -125,9 +125,9 @@ func (s *scheduler) tick(ctx context.Context) {
 	backUp := reason != schedule.NotDue && s.backups.allowed() && (reason == schedule.Scheduled || s.repeats.Wait(time.Now()) == 0)
 	_, expired := s.settings.Expired(s.view)
 	if !expired {
-		s.prunes = attempts{}
+		s.prunes, s.pruneObstacle = attempts{}, ""
 	}
-	prune := expired && s.prunes.allowed() && !s.restoring()
+	prune := expired && s.prunes.allowed() && s.membersAllowPrune()
 	if backUp && (reason != schedule.Scheduled || !prune) && s.membersReady(reason) {
 		s.backUp(ctx)
 	} else if prune {
@@ -235,7 +235,7 @@ func (s *scheduler) backUp(ctx context.Context) {
 	name := "auto-" + s.view.Now.UTC().Format("20060102T150405Z")
 	err := s.api.backups.backupTurn.run(ctx, func(ctx context.Context) error {
 		s.api.node.Log.Info("an automatic backup begins", "name", name, "reason", string(reason))
-		return s.api.leadAutomatic(ctx, name)
+		return s.api.leadAutomatic(ctx, name, reason)
 	})
 	s.note(ctx, &s.backups, "backup", err)
 	if s.surveyed = (time.Time{}); err != nil {
@@ -248,11 +248,11 @@ func (s *scheduler) backUp(ctx context.Context) {
 }
 
 // leadAutomatic makes a backup to backup.to, and follows it to its end.
-func (api *API) leadAutomatic(ctx context.Context, name string) error {
+func (api *API) leadAutomatic(ctx context.Context, name string, reason schedule.Reason) error {
 	if api.leadCompaction(ctx, true); ctx.Err() != nil {
 		return ctx.Err()
 	}
-	p, err := api.leadUpload(adminapi.BackupRequest{Name: name, To: api.node.BackupTo, Automatic: true})
+	p, err := api.leadUpload(adminapi.BackupRequest{Name: name, To: api.node.BackupTo, Automatic: true}, reason != schedule.Scheduled)
 	up := api.backups.uploadOf(name)
 	if err == nil && up == nil {
 		err = uploadFailure(&p)
@@ -293,10 +293,30 @@ func uploadFailure(p *adminapi.BackupStatus) error {
 	return errors.New("no member has finished the backup")
 }
 
-// restoring reports whether a restore of this cluster may read a backup that has expired.
-func (s *scheduler) restoring() bool {
-	held, _ := s.api.backups.pruneTurn.state()
-	return held || s.api.node.Restorer.Downloading()
+// membersAllowPrune reports whether a prune can begin. It cannot while a restore may read an expired backup.
+func (s *scheduler) membersAllowPrune() bool {
+	p, err := s.api.askBackup(adminapi.BackupRequest{Step: stepPrune, Automatic: true})
+	s.pruneObstacle = keepObstacle(&p, s.settings.Keep)
+	return err == nil && s.pruneObstacle == "" && !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Busy })
+}
+
+// keepObstacle returns why the answers to stepPrune do not confirm the leader's backup.keep; "" if they do.
+// A leader that was down or cut off may have missed a CONFIG SET. That command has reached a majority, so every majority knows of it.
+func keepObstacle(p *adminapi.BackupStatus, keep time.Duration) string {
+	confirmed := 0
+	for _, l := range p.Nodes {
+		switch {
+		case l.Starting:
+		case l.KeepMs != keep.Milliseconds():
+			return "all nodes have the same backup.keep"
+		default:
+			confirmed++
+		}
+	}
+	if 2*confirmed <= len(p.Nodes)+len(p.Missing) {
+		return "most nodes are up"
+	}
+	return ""
 }
 
 // prune deletes the backups that have expired in a fresh view.
@@ -308,14 +328,19 @@ func (s *scheduler) prune(ctx context.Context) {
 	if !expired {
 		return
 	}
-	err := s.api.backups.pruneTurn.run(ctx, func(ctx context.Context) error {
-		done, err := s.repo.Prune(ctx, repository.Policy{Names: refs})
+	var done repository.Pruned
+	err := s.api.backups.pruneTurn.run(ctx, func(ctx context.Context) (err error) {
+		done, err = s.repo.Prune(ctx, repository.Policy{Names: refs, ChosenAt: s.view.Now})
 		if err == nil {
 			s.api.node.Log.Info("old backups are pruned", "backups", len(done.Deleted), "files", done.Files, "bytes", done.Bytes)
 		}
 		return err
 	})
-	s.note(ctx, &s.prunes, "prune", err)
+	if err == nil && len(done.Deleted) == 0 { // by the storage's clock, the leftover is still running
+		s.prunes.Tried(time.Now())
+	} else {
+		s.note(ctx, &s.prunes, "prune", err)
+	}
 	s.surveyed = time.Time{}
 }
 
@@ -324,6 +349,9 @@ func (s *scheduler) problem() string {
 	var sentences []string
 	if s.obstacle != "" {
 		sentences = append(sentences, "The automatic backup waits until "+s.obstacle+".")
+	}
+	if s.pruneObstacle != "" {
+		sentences = append(sentences, "The automatic prune waits until "+s.pruneObstacle+".")
 	}
 	failed := func(what string, a *attempts) {
 		if a.failure != nil {

@@ -20,6 +20,7 @@ const (
 	stepSpare   = "spare"   // a restore is about to begin; cancels an automatic prune
 	stepIdle    = "idle"    // an automatic backup is about to begin
 	stepKeys    = "keys"    // stepIdle, and the member also answers whether it is empty
+	stepPrune   = "prune"   // an automatic prune is about to begin; the member also answers with its backup.keep
 )
 
 const (
@@ -113,6 +114,10 @@ func (api *API) takeTurn(req adminapi.BackupRequest, answer *adminapi.NodeBackup
 		core := api.servingCore()
 		answer.Busy, answer.Starting = held || last.InProgress(), core == nil
 		answer.Empty = req.Step == stepKeys && (core == nil || isEmpty(core))
+	case stepPrune:
+		held, _ := b.pruneTurn.state()
+		answer.Busy, answer.Starting = held || api.node.Restorer.Downloading(), api.servingCore() == nil
+		answer.KeepMs = api.node.BackupKeep().Milliseconds()
 	}
 }
 

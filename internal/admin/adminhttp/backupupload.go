@@ -52,8 +52,8 @@ func (b *backups) uploadOf(name string) *upload {
 	return b.upload
 }
 
-// leadUpload begins a backup of all members to the repository req.To (docs/design/backup.md).
-func (api *API) leadUpload(req adminapi.BackupRequest) (p adminapi.BackupStatus, err error) {
+// leadUpload begins a backup of all members to the repository req.To (docs/design/backup.md). extra is repository.Backup.Extra.
+func (api *API) leadUpload(req adminapi.BackupRequest, extra bool) (p adminapi.BackupStatus, err error) {
 	name, location := req.Name, req.To
 	if l, _ := api.backups.line(""); l.InProgress() {
 		up := api.backups.uploadOf(name)
@@ -71,7 +71,9 @@ func (api *API) leadUpload(req adminapi.BackupRequest) (p adminapi.BackupStatus,
 		return p, errors.New("the backup has not begun: a node runs an older version, which cannot back up to a repository. " +
 			"Upgrade all nodes first: rondo admin ring status shows their versions")
 	}
-	repo, b, err := api.beginUpload(location, api.newRecord(&p))
+	record := api.newRecord(&p)
+	record.Extra = extra
+	repo, b, err := api.beginUpload(location, record)
 	if err != nil {
 		return p, fmt.Errorf("the backup has not begun: %w", err)
 	}

@@ -16,11 +16,16 @@ import (
 
 // Policy says which finished backups a prune deletes. With both Keep and OlderThan, a backup is deleted only if both allow it.
 type Policy struct {
-	Keep      int           // how many of the newest backups of each ring stay; 0: not set
+	Keep      int           // how many of the newest backups of each ring stay, not counting Backup.Extra; 0: not set
 	OlderThan time.Duration // 0: not set. A backup also stays if a restore to a time within this age needs it
 	Names     []string      // as for Find; they are deleted whatever the other fields say
 	DryRun    bool          // change nothing
+	// ChosenAt, unless zero, is the time by which Names have expired. The prune fails if the storage's clock contradicts it.
+	ChosenAt time.Time
 }
+
+// maxClockLead is how far Policy.ChosenAt may be ahead of the storage's clock. S3 allows its clients the same difference.
+const maxClockLead = 15 * time.Minute
 
 // Pruned is the result of a prune.
 type Pruned struct {
@@ -78,6 +83,9 @@ func (r *Repository) pruneBackups(ctx context.Context, p Policy) (plan prunePlan
 	now, ok := all[ownKey]
 	if !ok {
 		return plan, fmt.Errorf("%s does not list a file that was just written, so a prune is not safe there", r.location)
+	}
+	if lead := p.ChosenAt.Sub(now); lead > maxClockLead {
+		return plan, fmt.Errorf("nothing was deleted, because the cluster's time is %v ahead of the repository's clock", lead.Round(time.Minute))
 	}
 	for key, written := range all {
 		if key != ownKey && now.Sub(written) < lease {
@@ -221,7 +229,7 @@ func (plan *prunePlan) addEarliest(a *Archive) {
 // selects returns the backups that the policy deletes, apart from its names. all is sorted, oldest first.
 func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
 	doomed := map[*stored]bool{}
-	newer, hasWhole := map[string]int{}, map[string]bool{} // by ring
+	newer, hasAny, hasWhole := map[string]int{}, map[string]bool{}, map[string]bool{} // by ring
 	for _, s := range slices.Backward(all) {
 		if !s.Finished {
 			doomed[s] = !s.Running && s.Damage == "" // a damaged record may be that of a finished backup
@@ -229,11 +237,13 @@ func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
 		}
 		// The last backup stays, and so does the last backup that has all members and no known damage.
 		whole := len(s.Missing) == 0 && s.Damage == ""
-		protected := newer[s.Ring] == 0 || whole && !hasWhole[s.Ring]
+		protected := !hasAny[s.Ring] || whole && !hasWhole[s.Ring]
 		expired := newer[s.Ring] >= p.Keep && (p.OlderThan == 0 || now.Sub(s.Began) > p.OlderThan)
 		doomed[s] = (p.Keep > 0 || p.OlderThan > 0) && expired && !protected && !s.busy
-		newer[s.Ring]++
-		hasWhole[s.Ring] = hasWhole[s.Ring] || whole
+		if !s.Extra {
+			newer[s.Ring]++
+		}
+		hasAny[s.Ring], hasWhole[s.Ring] = true, hasWhole[s.Ring] || whole
 	}
 	return doomed
 }

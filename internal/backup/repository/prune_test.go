@@ -55,6 +55,36 @@ func TestPrunePolicy(t *testing.T) {
 	}
 }
 
+func TestExtraBackupsDoNotShortenTheHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := inMemory()
+		for _, name := range []string{"extra1", "daily1", "daily2", "extra2", "extra3", "daily3", "extra4"} {
+			b := record("a", name, 1)
+			b.Extra = strings.HasPrefix(name, "extra")
+			save(t, r, b, name)
+			time.Sleep(time.Hour)
+		}
+		if got := names(must(r.Prune(t.Context(), Policy{Keep: 2})).Deleted); got != "extra1 daily1" {
+			t.Errorf("deleted %q", got)
+		}
+	})
+}
+
+func TestPruneDistrustsAClockThatIsAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := inMemory()
+		save(t, r, record("a", "old", 1), "old")
+		p := Policy{Names: []string{"old"}, ChosenAt: time.Now().Add(time.Hour)}
+		if _, err := r.Prune(t.Context(), p); err == nil || len(must(r.List(t.Context()))) != 1 {
+			t.Fatalf("the prune has not refused: %v", err)
+		}
+		time.Sleep(time.Hour)
+		if got := names(must(r.Prune(t.Context(), p)).Deleted); got != "old" {
+			t.Errorf("deleted %q", got)
+		}
+	})
+}
+
 // Two clusters make backups that often need a file again which only an expired backup has, while two prunes run all the time.
 func TestPrunesBesideBackups(t *testing.T) {
 	var members [3][2]checkpoint

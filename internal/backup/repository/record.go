@@ -27,6 +27,9 @@ type Backup struct {
 	Members []Member  `json:"members"`
 	Missing []Member  `json:"missing,omitempty"` // members that were down
 
+	// Extra says that the cluster has needed the backup outside any schedule. A lasting fault can cause many such backups.
+	Extra bool `json:"extra,omitempty"`
+
 	PublicKeys []string `json:"public_keys,omitempty"` // that encrypt it, sorted; Begin sets them
 
 	// SortsAs replaces Began in the order of the backups, if an earlier backup has a later time. Begin sets it.

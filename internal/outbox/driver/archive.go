@@ -402,7 +402,7 @@ func (a *Archive) dropLocked() {
 	}
 	r.Drop(archive.Period{From: min(cmp.Or(a.box.Archive.Stats().Oldest, archive.Forever), r.Until()+1), To: a.Now()})
 	a.dropping, r.Open, r.Retired = true, false, false
-	a.Log.Error("the outbox is full or damaged, so the continuous backup loses writes: check the repository, and then run rondo admin backup")
+	a.Log.Error("the outbox is full or damaged, so the continuous backup loses writes: check the repository")
 }
 
 // end implements Outbox.EndArchive.
