@@ -79,11 +79,12 @@ func (r *Repository) locked(t *testing.T, before func(op, key string)) *Reposito
 		before(op, key)
 		mu.Lock()
 		defer mu.Unlock()
-		if op == "put" {
+		switch op {
+		case "put":
 			if versions[key]++; versions[key] == maxVersions+3 { // Join and retire each add a version
 				t.Errorf("%s has too many versions", key)
 			}
-		} else if op == "remove" {
+		case "remove":
 			return errors.New("AccessDenied")
 		}
 		return nil
