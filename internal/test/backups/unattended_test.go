@@ -15,7 +15,6 @@ import (
 )
 
 // TestUnattendedCluster has six nodes in three racks. Nobody runs a backup or a prune.
-// The tellers rest while the test waits for a backup, because a transaction over several slots can outlast the pause and fail that backup.
 func TestUnattendedCluster(t *testing.T) {
 	fullOnly(t)
 	s3 := harness.StartS3(t)
@@ -23,8 +22,8 @@ func TestUnattendedCluster(t *testing.T) {
 	o := forKills()
 	o.FlagsOf = func(number int) []string { return []string{"--rack", fmt.Sprint("rack", number%3)} }
 	a.launch(6, o).do("+OK", "CONFIG", "SET", "backup.schedule", "10s", "backup.keep", "90s")
-	first := a.awaitAutomatic(time.Time{})
 	ts := a.startTellers()
+	first := a.awaitAutomatic(time.Time{})
 	var rack []*harness.Node
 
 	a.step("the rack of the leading node is down", func() {
@@ -36,12 +35,12 @@ func TestUnattendedCluster(t *testing.T) {
 			n.Kill()
 		}
 		killed, at := instant(), ts.work(200)
-		ts.gate.Lock() // so the record is complete
-		defer ts.gate.Unlock()
 		if b := a.awaitAutomatic(killed); len(b.Missing) != 2 {
 			a.Errorf("the backup during the outage is %+v", b)
 		}
 		a.awaitRange(at, at)
+		ts.gate.Lock() // so the record is complete
+		defer ts.gate.Unlock()
 		target := a.cluster(1, harness.Options{})
 		a.restoreKeys(target, at)
 		ts.check(target, at)
@@ -76,8 +75,8 @@ func TestUnattendedCluster(t *testing.T) {
 
 	a.step("more writes, and a second restore", func() {
 		kept, restored := ts.restored(), instant()
-		a.awaitAutomatic(restored)
 		ts = a.startTellers()
+		a.awaitAutomatic(restored)
 		at, end := ts.work(200), ts.work(100)
 		ts.stop()
 		ts.record = append(ts.record, kept...)
