@@ -25,6 +25,8 @@ type backupReader struct {
 	location string
 	at       *time.Time // see bindAt; nil: only the backup
 	options  extract.Options
+
+	point repository.Point // that --at stands for; set by read
 }
 
 func (r *backupReader) bind(cmd *cobra.Command) {
@@ -44,10 +46,13 @@ func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func
 	m := o.Members[0].Manifest
 	progress.say(fmt.Sprintf("Reading the backup %s, made at %s.", m.Name, m.Began.UTC().Format(time.RFC3339)))
 	if r.at != nil {
-		progress.say(replayText(repository.Point{Replayed: o.Replay.Period}.Time()))
+		progress.say(replayText(r.point.Time()))
 	}
 	o.Version = version()
 	o.Warn = func(text string) { progress.say("Warning: " + text + ".") }
+	for _, text := range r.point.Warnings {
+		o.Warn(text)
+	}
 	o.Progress = func(done, all int64) { progress.show("unpacking", percent(done, all)) }
 	b, err := extract.Open(cmd.Context(), o)
 	if err != nil {
@@ -116,7 +121,7 @@ func (r *backupReader) find(ctx context.Context, repo *repository.Repository, na
 		return repo.Find(ctx, name)
 	}
 	b, point, err := repo.FindAt(ctx, repository.Query{At: *r.at, Name: name})
-	if err == nil {
+	if r.point = point; err == nil {
 		*replay, err = merge.RemoteReplay(ctx, repo, b, point)
 	}
 	return b, err

@@ -20,6 +20,8 @@ import (
 type Point struct {
 	Replayed archive.Period           `json:"replayed"`
 	Counts   map[object.NodeID]uint64 `json:"counts"` // see archive.Choose
+	// Warnings are for the operator who has asked for the point.
+	Warnings []string `json:"-"`
 }
 
 // Time returns the time before which the point has all writes.
@@ -129,7 +131,7 @@ func (a *Archive) add(b Backup) {
 		a.Growing, a.growing = true, append(a.growing, b.Taken)
 	}
 	if p, ok := t.Extends(b.Taken); ok {
-		a.Bases = append(a.Bases, Base{b, t.Ranges(b.Taken, p.To), Point{p, t.Counts(p.From)}})
+		a.Bases = append(a.Bases, Base{b, t.Ranges(b.Taken, p.To), Point{Replayed: p, Counts: t.Counts(p.From)}})
 	}
 }
 
@@ -167,6 +169,7 @@ type Query struct {
 }
 
 // FindAt returns the base and the point of a restore. It lists no segments, which can take minutes: Segments finds a gap.
+// The point is earlier than the query's time if that time is within a flush.
 func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error) {
 	backups, err := r.List(ctx)
 	if err != nil {
@@ -200,7 +203,9 @@ func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error)
 				r.location, other.Ref(), other.Cluster, b.Ref(), b.Cluster)
 		}
 	}
-	return b.Backup, b.end, nil
+	a := archives[slices.IndexFunc(archives, func(a *Archive) bool { return a.Ring == b.Ring })]
+	b, err = a.outsideFlush(b, q.At.IsZero())
+	return b.Backup, b.end, err
 }
 
 // baseFor returns the newest base that reaches a time, with that time as its end. Of two eras with that time, the later era counts.

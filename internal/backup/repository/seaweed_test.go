@@ -60,7 +60,7 @@ func TestBucketStoreListsSegments(t *testing.T) {
 	if got := must(r.listedNodes(ctx, "a")); !slices.Equal(got, nodes) {
 		t.Errorf("the nodes are %v", got)
 	}
-	chosen := must(r.Segments(ctx, Backup{Ring: "a"}, Point{archive.Period{From: 25, To: 99}, map[object.NodeID]uint64{2: 5}}))
+	chosen := must(r.Segments(ctx, Backup{Ring: "a"}, Point{Replayed: archive.Period{From: 25, To: 99}, Counts: map[object.NodeID]uint64{2: 5}}))
 	if len(chosen) != 3 || chosen[0].Number != 3 {
 		t.Errorf("the segments are %v", chosen)
 	}

@@ -94,7 +94,7 @@ func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p ad
 	}
 	p.Name, p.Began, p.Absent, p.Reshaped = b.Name, b.Began, len(b.Missing), o.Step != stepPrepare
 	if b.point != nil {
-		p.At = b.point.Time()
+		p.At, warnings = b.point.Time(), append(warnings, b.point.Warnings...)
 	}
 	p.Warnings = append(warnings, b.coverage.Warnings...)
 	return p, nil
