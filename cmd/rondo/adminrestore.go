@@ -85,8 +85,8 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 	}
 	r.id, r.reshaped = p.ID, p.Reshaped
 	text := fmt.Sprintf("Restoring %s, made at %s.\n", p.Name, p.Began.Format(time.RFC3339))
-	if !p.At.IsZero() {
-		text += replayText(p.At) + "\n"
+	if req.At != nil {
+		text += replayText(*req.At, p.At) + "\n"
 	}
 	text += restoreWarnings(p.Warnings)
 	if err = r.print(nil, text); err == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/backup/extract"
 	"github.com/rondokv/rondo/internal/backup/merge"
+	"github.com/rondokv/rondo/internal/backup/moment"
 	"github.com/rondokv/rondo/internal/backup/repository"
 )
 
@@ -46,7 +47,7 @@ func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func
 	m := o.Members[0].Manifest
 	progress.say(fmt.Sprintf("Reading the backup %s, made at %s.", m.Name, m.Began.UTC().Format(time.RFC3339)))
 	if r.at != nil {
-		progress.say(replayText(r.point.Time()))
+		progress.say(replayText(*r.at, r.point.Time()))
 	}
 	o.Version = version()
 	o.Warn = func(text string) { progress.say("Warning: " + text + ".") }
@@ -64,10 +65,14 @@ func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func
 
 // noMatch is the error for a selection without keys, which is probably misspelt.
 func (r *backupReader) noMatch() error {
-	if r.options.Keys.All() {
-		return errors.New("the backup has no keys at that time, or all its keys have expired")
+	when := ""
+	if r.at != nil {
+		when = " at " + moment.Format(r.point.Time())
 	}
-	return fmt.Errorf("no key of the backup matches %s, or all such keys have expired", r.options.Keys)
+	if r.options.Keys.All() {
+		return fmt.Errorf("the backup has no keys%s, or all its keys have expired", when)
+	}
+	return fmt.Errorf("no key of the backup matches %s%s, or all such keys have expired", r.options.Keys, when)
 }
 
 func orInterrupted(cmd *cobra.Command, err error) error {

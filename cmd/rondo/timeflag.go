@@ -37,7 +37,10 @@ func bindAt(cmd *cobra.Command, at **time.Time) {
 	}
 }
 
-// replayText shows how --at was understood.
-func replayText(at time.Time) string {
-	return "Replaying the writes before " + moment.Format(at) + " (local time: " + at.Local().Format("2006-01-02 15:04:05.000 MST") + ")."
+// replayText shows how --at was understood. asked is the value of the flag.
+func replayText(asked, at time.Time) (text string) {
+	if asked.IsZero() {
+		text = fmt.Sprintf("The latest restorable time is %s, %v ago. Later writes are left out.\n", moment.Format(at), max(time.Since(at), 0).Round(time.Second))
+	}
+	return text + "Replaying the writes before " + moment.Format(at) + " (local time: " + at.Local().Format("2006-01-02 15:04:05.000 MST") + ")."
 }

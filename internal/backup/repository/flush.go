@@ -39,3 +39,18 @@ func (a *Archive) outsideFlush(b Base, latest bool) (Base, error) {
 	return Base{}, fmt.Errorf("%s that began before the restorable range, so a restore could have only a part of the keys. "+
 		"Give --at %s for the time after it, or use an earlier backup", within, after)
 }
+
+// recentFor is how long an operator who asks for the latest time may mean to undo a flush.
+const recentFor = 24 * time.Hour
+
+// recentFlush returns a warning if a point has a recent flush that an earlier time would undo.
+func (a *Archive) recentFlush(p Point) (warnings []string) {
+	for _, within := range a.Ranges() {
+		for _, f := range a.Flushes(within) {
+			if start := TimeOf(f.From); f.From <= p.Replayed.To && p.Time().Sub(start) < recentFor {
+				warnings = []string{"the latest time is after a flush. To undo that flush, give --at " + moment.Format(start)}
+			}
+		}
+	}
+	return warnings
+}

@@ -42,6 +42,23 @@ func TestRestoreAvoidsPartialFlush(t *testing.T) {
 	}
 }
 
+func TestLatestNamesRecentFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newArchiver(t, inMemory(), "a")
+		a.backUp("monday")
+		for _, ms := range []int64{5000, 9000} {
+			a.report.Flushes = append(a.report.Flushes, archive.Flush{Period: archive.Period{From: a.now().Add(ms), To: a.now().Add(ms + 50)}, Databases: 1})
+		}
+		for _, want := range []string{"To undo that flush, give --at 2000-01-01T00:00:09.000Z]", "[]"} {
+			time.Sleep(13 * time.Hour)
+			a.vouch()
+			if got := pointText(t, a.repo, Query{}); !strings.HasSuffix(got, want) {
+				t.Errorf("%s; want %s", got, want)
+			}
+		}
+	})
+}
+
 func pointText(t *testing.T, r *Repository, q Query) string {
 	_, p, err := r.FindAt(t.Context(), q)
 	if err != nil {

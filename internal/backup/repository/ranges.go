@@ -205,6 +205,9 @@ func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error)
 	}
 	a := archives[slices.IndexFunc(archives, func(a *Archive) bool { return a.Ring == b.Ring })]
 	b, err = a.outsideFlush(b, q.At.IsZero())
+	if q.At.IsZero() {
+		b.end.Warnings = append(b.end.Warnings, a.recentFlush(b.end)...)
+	}
 	return b.Backup, b.end, err
 }
 

@@ -35,6 +35,8 @@ func TestRestoreToTheStampOfAFlush(t *testing.T) {
 	restoreKeys := func(at string) *command {
 		return a.start("backup", "restore-keys", "--at", at, "--from", a.location, "--prefix", "key:", "--to", "redis://"+target.nodes[0].Forward)
 	}
+	_, flushes := a.listed()
+	restoreKeys("latest").expect(1, "Later writes are left out", "To undo that flush, give --at "+timeText(flushes[0]), " at 20")
 	restoreKeys(stamp).expect(0, "is within a flush", "Keys restored: 1000.")
 	a.adminRestore(0, "--at", stamp, "--replace").expect(0, "is within a flush")
 	a.ring.AwaitAll()
