@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup/moment"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 func newAdminRestore(p process) *cobra.Command {
@@ -78,8 +80,26 @@ func (r *ringRestore) single(ctx context.Context, step adminapi.RestoreStep, don
 	return r.print(body, done)
 }
 
-func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) error {
+// begin takes the first step. It shows progress while the node waits for the latest time to pass the request.
+func (r *ringRestore) begin(ctx context.Context, req adminapi.RestoreRequest) (*adminapi.RestoreStatus, error) {
+	var showing sync.WaitGroup
+	defer showing.Wait()
+	waiting, stop := context.WithCancel(ctx)
+	defer stop()
+	if req.At != nil && req.At.IsZero() && req.Replace && !r.asJSON {
+		showing.Go(func() {
+			const first, every = time.Second, 5 * time.Second
+			for began, wait := time.Now(), first; sleep.For(waiting, wait) == nil; wait = every {
+				_, _ = fmt.Fprintf(r.p.out, "waiting for the last writes to be uploaded: %v of up to %v\n", time.Since(began).Round(time.Second), adminapi.LatestTimeout)
+			}
+		})
+	}
 	p, _, err := r.post(ctx, req)
+	return p, err
+}
+
+func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) error {
+	p, err := r.begin(ctx, req)
 	if err != nil {
 		return err
 	}

@@ -28,9 +28,11 @@ func (r *Restorer) choice(ctx context.Context, req adminapi.RestoreRequest) (sou
 	}
 	hasKeys, err := r.probeKeys()
 	for err == nil && hasKeys && !s.point.Time().After(asked) {
-		if end := s.point.Time(); asked.Sub(end) > growingLag || time.Since(began) > adminapi.LatestTimeout {
-			return s, fmt.Errorf("the latest restorable time is %[1]s, but this cluster may have newer writes, which the restore would delete for good. "+
-				"See rondo status. To go back to that time anyway, give --at %[1]s", moment.Format(end))
+		switch end := s.point.Time(); {
+		case !r.o.Continuous():
+			return s, newerWritesError(end, "They are not uploaded, because backup.continuous is off")
+		case asked.Sub(end) > growingLag || time.Since(began) > adminapi.LatestTimeout:
+			return s, newerWritesError(end, "See rondo status")
 		}
 		if err = sleep.For(ctx, latestPoll); err == nil {
 			s, err = r.find(ctx, req)
@@ -39,15 +41,20 @@ func (r *Restorer) choice(ctx context.Context, req adminapi.RestoreRequest) (sou
 	return s, err
 }
 
+func newerWritesError(end time.Time, cause string) error {
+	return fmt.Errorf("the latest restorable time is %[1]s, but this cluster may have newer writes, which the restore would delete for good. "+
+		"%[2]s. To go back to that time anyway, give --at %[1]s", moment.Format(end), cause)
+}
+
 // probeKeys reports whether some member has keys. It fails if no restore can begin.
 func (r *Restorer) probeKeys() (bool, error) {
 	probe := order{Step: stepProbe, ID: "keys"}
 	if _, d := r.running(); d != nil {
 		probe.Epoch = uint64(d.Epoch)
 	}
-	if failure(r.askAll(probe)) == nil {
+	if r.probe(probe) == nil {
 		return false, nil
 	}
 	probe.Replace = true
-	return true, failure(r.askAll(probe))
+	return true, r.probe(probe)
 }

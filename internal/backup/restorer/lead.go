@@ -71,7 +71,7 @@ func (r *Restorer) begin(ctx context.Context, req adminapi.RestoreRequest) (p ad
 		return p, fmt.Errorf("the backup %s is of the cluster named %s, and this cluster is named %s. If it is the right backup, add --rename",
 			b.Name, was.Name, o.To.Name)
 	}
-	if err := failure(r.askAll(o)); err != nil {
+	if err := r.probe(o); err != nil {
 		return p, err
 	}
 	members := membersOf(b.Backup, was)
@@ -117,6 +117,16 @@ func (r *Restorer) running() ([]ring.Member, *ring.Document) {
 }
 
 const silentText = "the node is down, did not answer in time, or runs an older release"
+
+// probe gives a stepProbe to all members, and returns why the restore cannot begin.
+func (r *Restorer) probe(o order) error {
+	p := r.askAll(o)
+	if slices.ContainsFunc(p.Nodes, func(l adminapi.NodeRestore) bool { return l.Error == silentText }) {
+		return fmt.Errorf("%w\nA restore needs all nodes. Start or upgrade each node that does not answer. "+
+			"If a node is lost, remove it with rondo admin node remove, or restore onto a new cluster", failure(p))
+	}
+	return failure(p)
+}
 
 // askAll gives an order to all members, and returns a line for each. This node obeys last.
 func (r *Restorer) askAll(o order) adminapi.RestoreStatus {

@@ -181,11 +181,15 @@ func TestRestoreNeverSurprises(t *testing.T) {
 	a.do("old", "GET", "k")
 
 	a.do("+OK", "SET", "k", "new")
-	restore("--at", "latest").expect(0) // it waits for the first range of the restored cluster
+	restore("--at", "latest").expect(0, "waiting for the last writes") // and for the first range of the restored cluster
 	a.do("new", "GET", "k")
 
 	a.do("+OK", "CONFIG", "SET", "backup.continuous", "no")
 	a.do("+OK", "SET", "k", "unprotected")
-	restore("--at", "now").expect(1, "may have newer writes", "give --at 2")
+	asked := time.Now()
+	restore("--at", "now").expect(1, "may have newer writes", "backup.continuous is off", "give --at 2")
+	if waited := time.Since(asked); waited > 20*time.Second {
+		t.Errorf("the refusal took %v", waited)
+	}
 	a.do("unprotected", "GET", "k")
 }
