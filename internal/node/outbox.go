@@ -190,7 +190,7 @@ func (n *Node) sampleArchive() adminapi.Outbox {
 	o := n.sampleOutbox(adminapi.ArchiveReader, n.settings.current().BackupContinuous, &n.core.Outbox().Archive, nil)
 	if s := n.outbox.archive.Status(); o.State != adminapi.ReaderOff {
 		o.LagMs = max(o.LagMs, n.core.Present().UnixMilli()-s.Until.UnixMilli())
-		o.RangeMissing, o.RangeEnded = s.Baseless, s.Ended
+		o.RangeMissing, o.RangeEnded, o.RangePending = s.Baseless, s.Ended, s.Pending
 		if s.Restorable != 0 {
 			o.RestorableAgeMs = max(n.core.Present().UnixMilli()-s.Restorable.UnixMilli(), 1)
 		}

@@ -111,6 +111,8 @@ func TestJudge(t *testing.T) {
 		"a failed upload":   {ringOf(3), archiving(Outbox{Failure: "no space"}), Healthy, true, "upload the continuous backup: no space", ""},
 		"an ended range":    {ringOf(3), archiving(Outbox{Full: true, RangeEnded: true}), Healthy, true, "range has ended", ""},
 		"a stalled range":   {ringOf(3), archiving(Outbox{RestorableAgeMs: 90_000}), Healthy, true, "restorable time is 1m30s old", ""},
+		"a pending range":   {ringOf(3), archiving(Outbox{RangePending: true}), Healthy, true, "cannot be restored yet", ""},
+		"a former range":    {ringOf(3), archiving(Outbox{RangePending: true, RestorableAgeMs: 9000}), Healthy, true, "cannot be restored yet", ""},
 		"no first backup":   {ringOf(3), archiving(Outbox{RangeMissing: true}), Healthy, true, "first backup", ""},
 		"a late leave":      {ringOf(3), feeding(Outbox{Records: 1}, true), Healthy, false, "n2 (h:2) leaves once its outbox is empty", runWatch},
 		"just killed":       {ringOf(3), func(p *Ring) { p.Members[1].Silent, p.Copies.Silent = true, 1 }, Degraded, false, "n2 (h:2) did not answer", runList},

@@ -44,6 +44,8 @@ type Outbox struct {
 	// Of the archive: new writes cannot be restored until the next backup.
 	RangeMissing bool `json:"range_missing,omitempty"`
 	RangeEnded   bool `json:"range_ended,omitempty"`
+	// Of the archive: the node knows of no restorable time since the continuous backup was turned on.
+	RangePending bool `json:"range_pending,omitempty"`
 	// Of the archive: the age of the newest time to which the whole cluster can be restored; 0 if the node knows of none.
 	RestorableAgeMs int64 `json:"restorable_age_ms,omitempty"`
 }
@@ -137,7 +139,9 @@ func (j *judgement) archive(having func(func(Outbox) bool) []Member) {
 		j.find(Healthy, "The restorable range has ended, so new writes cannot be restored. An automatic backup will begin a new range.", "")
 	} else if len(having(func(o Outbox) bool { return o.RangeMissing })) > 0 {
 		j.find(Healthy, "The continuous backup lacks its first backup of this cluster, so new writes cannot be restored. The cluster makes that backup by itself.", "")
-	} else if age := RestorableAge(having(func(Outbox) bool { return true })); age >= time.Minute {
+	} else if age := RestorableAge(having(func(o Outbox) bool { return !o.RangePending })); age == 0 && len(having(func(o Outbox) bool { return o.RangePending })) > 0 {
+		j.find(Healthy, "The continuous backup has no restorable time since it started, so new writes cannot be restored yet.", "")
+	} else if age >= time.Minute {
 		j.find(Healthy, fmt.Sprintf("The newest restorable time is %v old, because most replicas of some keys are down or fail to upload.", age.Round(time.Second)), "")
 	}
 	if some := having(func(o Outbox) bool { return o.Failure != "" }); len(some) > 0 {

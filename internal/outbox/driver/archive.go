@@ -115,6 +115,7 @@ type Archive struct {
 
 	mu        sync.Mutex
 	wanted    bool       // the setting
+	onAt      object.HLC // when the setting was last turned on; 0 if that was before Attach
 	offAt     object.HLC // a time just after the setting was turned off; 0 while it is on
 	dropping  bool       // no period begins until the outbox is empty
 	ceiling   object.HLC // above the stamps of earlier lives; archive.Forever once records were discarded
@@ -156,6 +157,7 @@ func (a *Archive) Want(on bool) {
 	a.box.SetArchiveWanted(on)
 	if a.Core != nil && !a.wanted {
 		a.published = a.Now()
+		a.onAt = a.published
 	}
 	if a.Core != nil && a.wanted && !on {
 		a.offAt = a.Now().Add(1)

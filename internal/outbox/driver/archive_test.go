@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup/archive"
+	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/outbox"
 )
 
@@ -119,6 +120,25 @@ func TestFailedSegmentIsUploadedAgain(t *testing.T) {
 	mount()
 	u.work()
 	u.vouches(at, true)
+}
+
+func TestRangeIsPendingUntilItPassesTheSwitch(t *testing.T) {
+	u := newUploader(t, t.TempDir())
+	pending := func(when string, want bool) {
+		t.Helper()
+		if s := u.Status(); s.Pending != want {
+			t.Errorf("%s: %+v", when, s)
+		}
+	}
+	pending("before a survey", true)
+	u.coverage = &repository.Coverage{Growing: true, Until: u.node.Now()}
+	pending("just after a backup", true)
+	u.coverage.Restorable = u.node.Now()
+	pending("with a range", false)
+	u.Want(false)
+	u.tick()
+	u.Want(true)
+	pending("turned on again", true)
 }
 
 func TestFlushIsReportedWithItsSegment(t *testing.T) {

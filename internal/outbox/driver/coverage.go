@@ -23,6 +23,8 @@ type ArchiveStatus struct {
 	Restorable object.HLC
 	// Baseless says that no backup has begun a range. Ended says that the newest range takes no more writes.
 	Baseless, Ended bool
+	// Pending says that the node knows of no restorable time since the setting was turned on.
+	Pending bool
 	// Failure is the error of the latest upload, or nil.
 	Failure error
 }
@@ -37,6 +39,7 @@ func (a *Archive) Status() ArchiveStatus {
 		s.Ended = c.Until < a.report.Dropped || !c.Growing && c.Until != 0 // the other replicas may have kept what this node has dropped
 		s.Baseless = !c.Growing && !s.Ended
 	}
+	s.Pending = s.Restorable <= a.onAt
 	return s
 }
 

@@ -75,6 +75,20 @@ func (a *archived) awaitStatus(text string) {
 	})
 }
 
+func TestStatusWarnsUntilATimeIsRestorable(t *testing.T) {
+	t.Parallel()
+	a := newArchived(t).launch(1, harness.Options{})
+	a.await("a time is restorable", func() bool {
+		out, _ := a.nodes[0].Run("status")
+		age, err := a.nodes[0].Metric("rondo_outbox_restorable_age_seconds", "archive")
+		harness.Must(t, err)
+		if age < 0 && !strings.Contains(strings.Join(strings.Fields(string(out)), " "), "new writes cannot be restored") {
+			t.Fatalf("the status has no warning: %s", out)
+		}
+		return age >= 0
+	})
+}
+
 func TestScheduleAndKeep(t *testing.T) {
 	fullOnly(t)
 	t.Parallel()
