@@ -100,6 +100,9 @@ func (api *API) beginBackup(req adminapi.BackupRequest, paused *pausedBackup) er
 	if up != nil {
 		up.cancel = cancel
 	}
+	if up != nil && up.automatic { // nobody watches it, and it holds up all later backups
+		b.done.Go(func() { b.cancelIfStuck(ctx, cancel) })
+	}
 	b.done.Go(func() {
 		defer cancel(nil)
 		api.makeBackup(ctx, name, paused, up)
@@ -124,8 +127,10 @@ func (api *API) makeBackup(ctx context.Context, name string, paused *pausedBacku
 		if paused != nil {
 			paused.resume() // transactions must not wait for the disk
 		}
-		if cause := context.Cause(ctx); errors.Is(cause, errPreempted) {
+		if cause := context.Cause(ctx); errors.Is(cause, errPreempted) || errors.Is(cause, errStuck) {
 			err = cause
+		}
+		if errors.Is(err, errPreempted) {
 			api.node.Log.Info("backup", "name", name, "state", "cancelled", "reason", err)
 		} else {
 			api.node.Log.Error("backup", "name", name, "error", err)

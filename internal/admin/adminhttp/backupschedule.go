@@ -263,24 +263,33 @@ func (api *API) leadAutomatic(ctx context.Context, name string, reason schedule.
 		}
 		return err
 	}
-	for heard := time.Now(); !p.Finished; {
-		if slices.ContainsFunc(p.Nodes, adminapi.NodeBackup.InProgress) {
-			heard = time.Now()
-		} else if !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Silent }) || time.Since(heard) > followSilence {
-			if own, _ := api.backups.line(name); own.Stage == adminapi.BackupDone && ctx.Err() == nil { // else this node has counted the failure
-				api.history.failed()
+	err = followUpload(ctx, p, func() (adminapi.BackupStatus, error) {
+		p, err := api.askBackup(adminapi.BackupRequest{Name: name, ID: up.Backup.ID})
+		describeUpload(&p, up.Backup, up.location)
+		return p, err
+	})
+	if own, _ := api.backups.line(name); err != nil && ctx.Err() == nil && own.Stage != adminapi.BackupFailed { // else this node has counted the failure
+		api.history.failed()
+	}
+	return err
+}
+
+// followUpload polls a backup until it has finished or failed. It gives up on a member that hangs so that it cannot be cancelled.
+func followUpload(ctx context.Context, p adminapi.BackupStatus, poll func() (adminapi.BackupStatus, error)) (err error) {
+	var w progressWatch
+	for heard := time.Now(); err == nil && !p.Finished; {
+		if i := slices.IndexFunc(p.Nodes, adminapi.NodeBackup.InProgress); i >= 0 {
+			if heard = time.Now(); w.idle(p.Nodes[i]) >= stuckAfter+stuckGrace {
+				return fmt.Errorf("node %s (%s): %w", p.Nodes[i].Node, p.Nodes[i].Client, errStuck)
 			}
+		} else if !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Silent }) || time.Since(heard) > followSilence {
 			return uploadFailure(&p)
 		}
-		if err := sleep.For(ctx, scheduleTick/2); err != nil {
-			return err
+		if err = sleep.For(ctx, scheduleTick/2); err == nil {
+			p, err = poll()
 		}
-		if p, err = api.askBackup(adminapi.BackupRequest{Name: name, ID: up.Backup.ID}); err != nil {
-			return err
-		}
-		describeUpload(&p, up.Backup, up.location)
 	}
-	return nil
+	return err
 }
 
 // uploadFailure returns the error of the first member that has failed.
