@@ -347,9 +347,11 @@ groups:
       summary: "{{ $labels.job }}: the nodes have been running different versions for six hours."
       manual: docs/upgrade.md#upgrading
 
-  # For daily backups. RondoBackupMissing covers the time before the first backup.
+  # For daily backups. RondoBackupMissing covers the time before the first backup. A growing range needs no new backup.
   - alert: RondoBackupTooOld
-    expr: min by (job) (abs(time() - (rondo_backup_last_success_timestamp_seconds > 0))) > 26 * 3600
+    expr: |
+      min by (job) (abs(time() - (rondo_backup_last_success_timestamp_seconds > 0))) > 26 * 3600
+        unless min by (job) (rondo_outbox_restorable_age_seconds >= 0) <= 180
     for: 15m
     labels: {severity: warning}
     annotations:

@@ -412,6 +412,16 @@ tests:
   - {eval_time: 25h, expr: *firing, exp_samples: []}
   - {eval_time: 27h, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoBackupTooOld", job="a"}'}]}
 
+- name: the range of cluster a grows from an old backup, and cluster b has no restorable time
+  interval: 1m
+  input_series:
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="a", instance="1"}', values: 60x1630}
+  - {series: 'rondo_outbox_restorable_age_seconds{job="a", instance="1", reader="archive"}', values: 20x1630}
+  - {series: 'rondo_backup_last_success_timestamp_seconds{job="b", instance="2"}', values: 60x1630}
+  - {series: 'rondo_outbox_restorable_age_seconds{job="b", instance="2", reader="archive"}', values: -1x1630}
+  promql_expr_test:
+  - {eval_time: 27h, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="RondoBackupTooOld", job="b"}'}]}
+
 - name: cluster a never makes a backup, the only backup of cluster b fails, and cluster c succeeds at the second try
   interval: 1m
   input_series:
