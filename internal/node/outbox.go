@@ -6,11 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
@@ -198,24 +195,10 @@ func (n *Node) sampleArchive() adminapi.Outbox {
 			s.Failure = n.outbox.archive.Failure()
 		}
 		if s.Failure != nil {
-			o.Failure = uploadProblem(s.Failure, n.settings.current().BackupTo)
+			o.Failure = repository.PublicText(s.Failure, n.settings.current().BackupTo)
 		}
 	}
 	return o
-}
-
-// uploadProblem describes an error without its paths and hosts, because the status needs no password.
-func uploadProblem(err error, location string) string {
-	if errors.Is(err, driver.ErrRival) {
-		return err.Error()
-	}
-	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		return errno.Error()
-	}
-	if dir := filepath.Clean(location); filepath.IsAbs(dir) && strings.Contains(err.Error(), dir) {
-		return strings.ReplaceAll(err.Error(), dir, "<backup.to>")
-	}
-	return "the reason is in the node's log"
 }
 
 func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, failure error) adminapi.Outbox {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
@@ -364,25 +363,12 @@ func (s *scheduler) problem() string {
 	}
 	failed := func(what string, a *attempts) {
 		if a.failure != nil {
-			sentences = append(sentences, fmt.Sprintf("%s: %s. The next attempt is in %v.", what, publicText(a.failure), a.Wait(time.Now()).Round(time.Second)))
+			why := repository.PublicText(a.failure, s.api.node.BackupTo)
+			sentences = append(sentences, fmt.Sprintf("%s: %s. The next attempt is in %v.", what, why, a.Wait(time.Now()).Round(time.Second)))
 		}
 	}
 	failed("The schedule cannot read the backup repository", &s.reading)
 	failed("The automatic backup has failed", &s.backups)
 	failed("The automatic prune has failed", &s.prunes)
 	return strings.Join(sentences, " ")
-}
-
-// publicText describes an error without its paths and hosts, because the status needs no password.
-func publicText(err error) string {
-	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		return errno.Error()
-	}
-	if errors.Is(err, repository.ErrBusy) {
-		return repository.ErrBusy.Error()
-	}
-	if text, _, _ := strings.Cut(err.Error(), "\n"); !strings.Contains(text, "/") {
-		return text
-	}
-	return "the reason is in the node's log"
 }
