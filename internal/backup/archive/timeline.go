@@ -271,6 +271,21 @@ func (t *Timeline) reliedBefore(node object.NodeID, from object.HLC) bool {
 	})
 }
 
+// SplitFlush returns the flush of which a replay up to a reading may have only a part. A standalone node gives each flush one stamp.
+func (t *Timeline) SplitFlush(last object.HLC) (Flush, bool) {
+	i := slices.IndexFunc(t.Flushes, func(f Flush) bool { return f.From <= last && last < f.To })
+	if i < 0 {
+		return Flush{}, false
+	}
+	f, members := t.Flushes[i], 0
+	for _, id := range t.nodes {
+		if p := t.members[id]; p.From <= f.To && f.From <= p.To {
+			members++
+		}
+	}
+	return f, members > 1
+}
+
 // joinFlushes sorts the stamps of flushes, and joins those that probably belong to one command.
 func joinFlushes(all []Flush) (joined []Flush) {
 	slices.SortFunc(all, func(a, b Flush) int { return cmp.Compare(a.From, b.From) })

@@ -2,10 +2,8 @@ package repository
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/internal/backup/archive"
 	"github.com/rondokv/rondo/internal/backup/moment"
 )
 
@@ -15,12 +13,10 @@ const maxMove = time.Second
 // outsideFlush moves the end of a base out of a flush, because only some partitions are flushed at such a time. If it cannot, it fails.
 // The latest time is never refused, since it may be the only way to the newest writes.
 func (a *Archive) outsideFlush(b Base, latest bool) (Base, error) {
-	last := b.end.Replayed.To
-	i := slices.IndexFunc(a.timeline.Flushes, func(f archive.Flush) bool { return f.From <= last && last < f.To })
-	if i < 0 {
+	f, split := a.timeline.SplitFlush(b.end.Replayed.To)
+	if !split {
 		return b, nil
 	}
-	f := a.timeline.Flushes[i]
 	asked, start, after := b.end.Time(), TimeOf(f.From), moment.Format(TimeOf(f.To.Add(1)))
 	moved, _ := a.baseFor(start)
 	undoable := moved.end.Replayed.To == f.From.Add(0)-1 // the base exists, and in the flush's era

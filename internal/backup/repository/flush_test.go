@@ -21,6 +21,7 @@ func TestRestoreAvoidsPartialFlush(t *testing.T) {
 		"the last stamp":   {5000, 5050, 5050, "00:05.000 [2000"},
 		"after the flush":  {5000, 5050, 5051, "00:05.051 []"},
 		"a long series":    {5000, 9000, 7000, "Give --at 2000-01-01T00:00:05.000Z for the time before it, or --at 2000-01-01T00:00:09.001Z"},
+		"standalone":       {5000, 9000, 7000, "00:07.000 []"},
 		"in the backup":    {-20, 30, 10, "began before the restorable range"},
 		"the latest time":  {59_990, 60_020, latest, "00:59.990 [2000-01-01T00:01:00.000Z is within a flush, so the restore goes back"},
 		"latest in series": {5000, 60_020, latest, "01:00.000 [2000-01-01T00:01:00.000Z is within a flush, so the flushed databases may"},
@@ -31,6 +32,10 @@ func TestRestoreAvoidsPartialFlush(t *testing.T) {
 			a.report.Flushes = []archive.Flush{{Period: archive.Period{From: a.now().Add(c.from), To: a.now().Add(c.to)}, Databases: 1}}
 			time.Sleep(time.Minute)
 			a.vouch()
+			if name != "standalone" {
+				a.report.Members[2], a.report.Replicas[0].N = a.report.Members[1], 3
+				check(t, a.writer.Put(t.Context(), a.report, false))
+			}
 			var q Query
 			if c.at != latest {
 				q.At = midnight.Add(time.Duration(c.at) * time.Millisecond)
