@@ -59,17 +59,18 @@ export function showTotals({ members }, { latest }) {
     fact("Latency, p99", format.micros(percentile([...latest.nodes.values()], 0.99))),
     fact("Clients", format.count(total("clients"))),
     fact("Disk used", format.bytes(total("disk"))),
-    fact("Last backup", lastBackup([...latest.nodes.values()].map((n) => n.backup).filter(Boolean))));
+    fact("Last backup", lastBackup([...latest.nodes.values()])));
 }
 
 // As in the alert RondoBackupTooOld.
 const oldBackupSeconds = 26 * 3600;
 
-function lastBackup(backups) {
+function lastBackup(nodes) {
+  const backups = nodes.map((n) => n.backup).filter(Boolean);
   if (backups.length === 0) return "–";
   const age = Math.min(...backups.map((b) => b.age));
   const when = age < Infinity && `${format.seconds(age)} ago`;
   if (backups.some((b) => b.failed)) return [state("warn", "Failed"), when && html("small", { class: "muted" }, `last success ${when}`)];
   if (!when) return "None";
-  return age > oldBackupSeconds ? state("warn", when) : when;
+  return age > oldBackupSeconds && !nodes.some((n) => n.restorable) ? state("warn", when) : when;
 }

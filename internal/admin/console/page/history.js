@@ -35,6 +35,7 @@ const levels = (n) => ({
   memory: n.memory_bytes, memoryLimit: n.memory_limit_bytes, disk: n.disk_bytes, diskFree: n.disk_free_bytes,
   keys: n.keys, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes, tier: n.tier,
   waitMs: n.admission?.wait_ms, waitingClients: n.admission?.waiting_clients,
+  restorable: (n.outboxes ?? []).some((o) => o.restorable_age_ms <= 180_000),
   backup: n.backup && { failed: n.backup.failed, age: n.backup.success_ms ? Math.max(0, n.time_ms - n.backup.success_ms) / 1000 : Infinity },
 });
 
