@@ -129,6 +129,7 @@ func (s *site) finishOneByOne() {
 	if err := post(adminapi.RestoreSwitch); err == nil || !strings.Contains(err.Error(), s.nodes[2].Clients) {
 		s.Fatalf("a switch while a node is down: %v", err)
 	}
+	s.adminRestore(0, "monday", "--replace").expect(1, s.nodes[2].Clients, "A restore needs all nodes")
 	s.do("after", "GET", "when")
 	s.nodes[2].Start()
 	for i := range s.nodes {
