@@ -27,10 +27,13 @@ type Voter struct {
 	deciding  *decisiveVote // whose next step is on the agenda; nil: none
 	reminder  *reminder     // nil until there is an entry
 	early     *earlyRows    // nil until rows have come before their entry
-	settleAt  timing.Time   // settle does nothing before: the store has refused it
+	pause     *pause        // nil unless a backup keeps new entries out: see Partition.Pause
+}
 
-	pausedUntil timing.Time // see Partition.Pause; 0: not paused
-	proposed    bool        // during this pause, a version of this node's own ballot has had an open entry
+// pause is a backup's pause of the register.
+type pause struct {
+	until    timing.Time
+	proposed bool // during the pause, a version of this node's own ballot has had an open entry
 }
 
 // Forwarder answers this node's clients with the replies that a decisive Accept carries.
@@ -184,7 +187,9 @@ func (v *Voter) accept(now timing.Time, m *wire.Accept) *wire.Accepted {
 	v.store(change)
 	if len(change.Writes) > 0 {
 		v.early.close(v.acceptor, m.Entries)
-		v.proposed = v.proposed || v.Paused() && v.proposes()
+		if v.Paused() && v.proposes() {
+			v.pause.proposed = true
+		}
 		r := v.needReminder()
 		r.restart(now + v.patience().Shortest)
 		if v.keepsIdle() {
@@ -304,14 +309,14 @@ func (v *Voter) PeerDown(now timing.Time) {
 // Wake lets the next tick come when the register needs it.
 func (v *Voter) Wake() {
 	if v.lost != nil {
-		v.en.Agenda.Wake(max(v.lost.againAt, v.settleAt, 1))
+		v.en.Agenda.Wake(max(v.lost.againAt, v.settleAt(), 1))
 		return
 	}
 	if v.Paused() {
-		v.en.Agenda.Wake(v.pausedUntil)
+		v.en.Agenda.Wake(v.pause.until)
 	}
 	if v.Unsettled() {
-		v.en.Agenda.Wake(v.settleAt)
+		v.en.Agenda.Wake(v.settleAt())
 	} else if v.awaitsLeader() {
 		v.en.Agenda.Wake(v.remindAt())
 	}
@@ -320,8 +325,8 @@ func (v *Voter) Wake() {
 // Tick reminds the primary of entries that have stayed for long. It reports whether this node is that primary.
 func (v *Voter) Tick(now timing.Time) (own bool) {
 	en := v.en
-	if now >= v.pausedUntil {
-		v.pausedUntil = 0
+	if v.Paused() && now >= v.pause.until {
+		v.Unpause()
 	}
 	if v.DoubtAlone(); v.Unsettled() {
 		en.Agenda.Add(local.Work{Kind: local.WorkSettle})
@@ -373,7 +378,7 @@ func (v *Voter) DoubtAlone() {
 
 // Settle deletes the register of a former owner. The only owner is a majority by itself, so it applies all entries, one in each step.
 func (v *Voter) Settle(now timing.Time) {
-	if !v.Unsettled() || now < v.settleAt {
+	if !v.Unsettled() || now < v.settleAt() {
 		return
 	}
 	if v.lost != nil {
@@ -388,7 +393,7 @@ func (v *Voter) Settle(now timing.Time) {
 		v.acceptor = nil
 	case e != nil:
 		if err := v.applyAlone(e); err != nil {
-			v.settleAt = now + settlePause
+			v.needReminder().settleAt = now + settlePause
 			v.Wake()
 			return
 		}
@@ -399,7 +404,16 @@ func (v *Voter) Settle(now timing.Time) {
 }
 
 // SettleRefused puts off Settle, whose batch the store has refused.
-func (v *Voter) SettleRefused() { v.settleAt = v.en.Out.Undo.Settles + timing.VoteAgainAfter }
+func (v *Voter) SettleRefused() {
+	v.needReminder().settleAt = v.en.Out.Undo.Settles + timing.VoteAgainAfter
+}
+
+func (v *Voter) settleAt() timing.Time {
+	if v.reminder == nil {
+		return 0
+	}
+	return v.reminder.settleAt
+}
 
 // applyAlone stores the rows of an entry at the only owner. After an error the entry must stay.
 func (v *Voter) applyAlone(e *wire.Entry) error {
@@ -462,17 +476,17 @@ const settlePause = 500 * timing.Millisecond
 
 // Pause keeps new entries out of the register until a time.
 func (v *Voter) Pause(now, until timing.Time) {
-	v.pausedUntil, v.proposed = until, v.proposes()
+	v.pause = &pause{until, v.proposes()}
 	if v.reminder != nil {
 		v.reminder.restart(now)
 	}
 }
 
 // Unpause ends a pause early.
-func (v *Voter) Unpause() { v.pausedUntil = 0 }
+func (v *Voter) Unpause() { v.pause = nil }
 
 // Paused reports whether a backup keeps new entries out of the register.
-func (v *Voter) Paused() bool { return v.pausedUntil != 0 }
+func (v *Voter) Paused() bool { return v.pause != nil }
 
 // proposes reports whether the accepted version is of this node's own ballot, and has an open entry.
 func (v *Voter) proposes() bool {
@@ -491,7 +505,7 @@ func (v *Voter) Quiet(tx *Transactions) bool {
 	if tx != nil && tx.leader.leads() {
 		return !slices.ContainsFunc(tx.Proposals(), func(e *register.Proposal) bool { return !isDecision(e.Entry) || !e.Spread })
 	}
-	return len(tx.Proposals()) == 0 && (!v.proposed || len(v.Entries()) == 0)
+	return len(tx.Proposals()) == 0 && (v.Paused() && !v.pause.proposed || len(v.Entries()) == 0)
 }
 
 // hasApplied reports whether this node has stored the rows of an entry. REQUIRES: the accepted version has the entry.
@@ -518,6 +532,8 @@ type reminder struct {
 	at     timing.Time
 	idleAt timing.Time // replaces at while no entry is open, if it is later
 	first  timing.Time // when the first reminder of this version was sent; 0: not yet
+
+	settleAt timing.Time // settle does nothing before: the store has refused it
 }
 
 // restart sets the time of the next reminder. The pauses after it are short again.
