@@ -154,8 +154,8 @@ func TestClientIDsDifferInTheLargestCluster(t *testing.T) {
 	}
 	for i := range view.Members {
 		view.SelfIndex = int32(i)
-		id := leastClientID(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC), view)
-		if seen[id] || id <= 0 || id >= 1<<53 {
+		id := leastClientID(time.UnixMilli(100*serialPeriod-1), view)
+		if seen[id] || id <= 0 || id >= 1e14 {
 			t.Fatalf("member %d gives the id %d", i, id)
 		}
 		seen[id] = true

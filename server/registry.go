@@ -30,8 +30,11 @@ type sessionSet struct {
 // A client id is a serial number and the tag of its node. A client may send an id to another node than the one that issued it, so the
 // members' tags differ. The serial number is at least the time in ms, so ids also differ from those before a restart, and from those of
 // a former owner of the tag, unless that node took over 1,000 connections a second.
-// Ids stay below 2^53, which JavaScript holds exactly, until the year 2109.
-const nodeTags = 2 * ring.MaxNodes
+const (
+	nodeTags = 2 * ring.MaxNodes
+	// serialPeriod is when that time begins again at 0, about once a year. Ids then stay below 10^14, which Lua prints exactly.
+	serialPeriod = 32_000_000_000
+)
 
 // leastClientID returns the id of a client that connects now, unless an earlier client has that serial number.
 func leastClientID(now time.Time, t *topology.Topology) int64 {
@@ -43,7 +46,7 @@ func leastClientID(now time.Time, t *topology.Topology) int64 {
 		}
 		taken[tag] = true
 	}
-	return now.UnixMilli()*nodeTags + int64(tag)
+	return now.UnixMilli()%serialPeriod*nodeTags + int64(tag)
 }
 
 // add raises the session's id above all earlier ids, and adds the session, unless there are limit sessions already.
