@@ -187,7 +187,7 @@ func TestUsers(t *testing.T) {
 		{text: "user a on nopass db=x" + all, users: []string{"a off nopass" + all}, manual: 1},
 		{text: "user a on >my hunter2" + all, users: []string{"a off " + hash("my") + all}, manual: 1},
 		{text: "user a on nopass" + all + " #abc -flushall", users: []string{"a off nopass" + all + " -flushall"}, manual: 1},
-		{text: "rename-command BGSAVE ''\nrename-command DEL ''\nrename-command KEYS ''", manual: 2, users: []string{"default on nopass" + all + " -bgsave -del -keys"}},
+		{text: "rename-command BGSAVE ''\nrename-command DEL ''\nrename-command KEYS ''", manual: 1, users: []string{"default on nopass" + all + " -del -keys"}},
 		{text: "rename-command FLUSHALL \"\"\nrename-command Config hunter2\nrename-command TS.ADD ''\nrequirepass p\nuser a on nopass (~* +@all)", requirepass: "p", manual: 1,
 			users: []string{"a on nopass resetchannels -@all -flushall -config (~* resetchannels +@all -flushall -config)", "default on " + hash("p") + all + " -flushall -config"}},
 	} {

@@ -58,6 +58,9 @@ func (t *translator) renames() (denials []string, err error) {
 		case !isRule(rule):
 			e.note(NotNeeded, "Rondo does not have this command.")
 			continue
+		case rule == "-bgsave": // the rule would only forbid backups, but Redis goes on with its snapshots
+			e.note(NotNeeded, "Rondo refuses this command to all clients. rondo admin backup keeps working.")
+			continue
 		case e.Args[1] == "":
 			e.note(Translated, "Every user has the rule %s. Give it to new users too.", rule)
 		default:
@@ -83,8 +86,8 @@ func toolAdvice(command string) string {
 		return "rondo import can need this command." + addUser + "the import, and delete that user afterwards."
 	case command == "sync":
 		return "rondo export and backups to a chosen repository need this right." + addUser + "them."
-	case slices.Contains([]string{"bgsave", "acl", "cluster"}, command):
-		return "Backups or other commands of rondo admin need this right: see docs/security.md#log-in-to-the-admin-port." + addUser + "them."
+	case command == "acl", command == "cluster":
+		return "Some commands of rondo admin need this right: see docs/security.md#log-in-to-the-admin-port." + addUser + "them."
 	}
 	return ""
 }
