@@ -278,7 +278,8 @@ func (c *Call) finishMultiRead(rs *multislot.Reader) {
 type Survey struct {
 	Keys   []object.KeyRef
 	SlotOf func(object.KeyRef) object.Slot
-	// Elements is nil, or has for each key a few small elements to read, as object.AppendRef encodes them: names, or runs that are Compared.
+	// Elements is nil, or has for each key a few small elements to read, as object.AppendRef encodes them: names, runs that are Compared, or
+	// all elements of a small collection.
 	Elements [][]byte
 	Level    Level
 	// Nearest asks this node and as few others as possible, in place of the primaries. It suits a caller that is no waiter.

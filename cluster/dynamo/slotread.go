@@ -3,7 +3,9 @@ package dynamo
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"math/bits"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -83,6 +85,9 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 		if s.States {
 			start := len(states)
 			states = object.AppendLent(append(states, 0, 0, 0, 0), k, nil)
+			if s.Elements != nil && len(states)-start > 2*maxStateBytes {
+				return 0, before
+			}
 			binary.BigEndian.PutUint32(states[start:], uint32(len(states)-start-4))
 		}
 	}
@@ -107,5 +112,27 @@ func (r *SlotReader) load(en *local.Env, s *wire.SlotRead) error {
 		}
 	}
 	r.scratch.ReadOnly = true
+	if err := r.checkWhole(en, s); err != nil {
+		return err
+	}
 	return en.LoadView(&r.exec, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys, Elements: r.refs, Heads: !s.States}, local.FromData)
+}
+
+var errNotPacked = errors.New("the collection is too large for a multi-read")
+
+// checkWhole refuses to load all elements of a collection that is not packed into its key row.
+func (r *SlotReader) checkWhole(en *local.Env, s *wire.SlotRead) error {
+	if !slices.ContainsFunc(r.refs, func(e object.ElementRef) bool { return e.Whole() }) {
+		return nil
+	}
+	defer r.exec.Release()
+	if err := en.LoadView(&r.exec, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys, Heads: true}, local.FromData); err != nil {
+		return err
+	}
+	for _, e := range r.refs {
+		if row := &r.exec.View.Keys[e.Key].Row; e.Whole() && row.HasElements && row.Packed == nil {
+			return errNotPacked
+		}
+	}
+	return nil
 }

@@ -8,7 +8,7 @@ const (
 	// minInterruptions is how often reads must come between writes. With fewer interruptions, separate stages are nearly as fast.
 	minInterruptions = 3
 	// MaxMixedSteps limits a mixed stage, since the chance of a conflict grows with the square of its length.
-	MaxMixedSteps = 32
+	MaxMixedSteps = 64
 )
 
 // mixedLen returns how many of the first steps form a mixed stage; 0 if none do. REQUIRES: the first step is a write.

@@ -105,7 +105,7 @@ func TestStages(t *testing.T) {
 		{Normal, times("set/k get/k ", 8), "<15> 1"},
 		{Normal, times("get/k incr/k ", 4), "1 <7>"},
 		{Normal, times("set/k get/k ", 3), "1 1 1 1 1 1"},
-		{Normal, times("set/k get/k ", 32), "<31> 1 <31> 1"},
+		{Normal, times("set/k get/k ", 64), "<63> 1 <63> 1"},
 		{Normal, "set/k get " + times("set/k get/k ", 4), "1 1 <7> 1"},
 		{Normal, times("set/k get/k ", 4) + "set/k/linear", "<7> 1 1"},
 		{Normal, times("set/k ", 8) + times("get/k set/k ", 4), "8 1 <7>"},

@@ -25,19 +25,23 @@ type mixedStage struct {
 }
 
 type unlockedRead struct {
-	index   int // in the stage
-	served  bool
-	reply   resp.Value
-	version keyVersion
+	index    int  // in the stage
+	elements bool // it reads elements
+	served   bool
+	reply    resp.Value
+	version  keyVersion
 }
 
-// keyVersion changes when a key without elements is written, flushed or expires.
+// keyVersion changes when a key's row or an element in its view is written, flushed or expires.
 type keyVersion struct {
 	digest uint64
 	clear  object.Stamp
+	kind   object.Type
 }
 
-func versionOf(k *object.KeyState) keyVersion { return keyVersion{k.Digest(object.Secret{}), k.Clear} }
+func versionOf(k *object.KeyState) keyVersion {
+	return keyVersion{k.Digest(object.Secret{}), k.Clear, k.Type()}
+}
 
 func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedStage {
 	n := len(requests)
@@ -47,7 +51,7 @@ func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedSt
 	s.tx.validation = &span.Validation{Holds: s.unchanged, HomeSlot: steps[n-1].Slot}
 	for i := range requests {
 		if order.Unlocked(steps, i) {
-			s.reads, s.survey.Keys = append(s.reads, unlockedRead{index: i}), append(s.survey.Keys, requests[i].op.Reads().Keys[0])
+			s.addRead(i)
 		} else {
 			s.tx.requests = append(s.tx.requests, requests[i])
 		}
@@ -55,9 +59,31 @@ func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedSt
 	return s
 }
 
+// addRead adds an unlocked read to the survey.
+func (s *mixedStage) addRead(index int) {
+	reads := s.requests[index].op.Reads()
+	var elements []byte
+	for _, e := range reads.Elements {
+		elements = object.AppendRef(elements, &object.ElementRef{Sub: e.Sub}) // without a name, that is all elements
+	}
+	if elements != nil && s.survey.Elements == nil {
+		s.survey.Elements = make([][]byte, len(s.reads), cap(s.reads))
+	}
+	if s.survey.Elements != nil {
+		s.survey.Elements = append(s.survey.Elements, elements)
+	}
+	s.reads, s.survey.Keys = append(s.reads, unlockedRead{index: index, elements: elements != nil}), append(s.survey.Keys, reads.Keys[0])
+}
+
 // run waits for the stage. Unless it is answered, run separates the steps that are at fault. REQUIRES: no step is pending.
 func (s *mixedStage) run() order.Outcome {
 	x := s.tx.x
+	for i := range s.requests {
+		if !order.Unlocked(s.steps, i) && !s.requests[i].shareable(x, order.OneSlot) {
+			order.Separate(s.steps[i : i+1])
+			return order.Divided
+		}
+	}
 	x.sequencer().nextCommand()
 	first := &s.requests[0]
 	refusal := x.admit(first.t, first.op, x.Locate(first.op.Reads().Keys).Slot, first.decision)
@@ -119,13 +145,14 @@ func (s *mixedStage) unchanged() bool {
 	return s.validated
 }
 
-// look surveys the keys of the unlocked reads. Besides the keys that a survey skips, it skips collections, which have no keyVersion.
+// look surveys the keys of the unlocked reads. Besides the keys that a survey skips, it skips a collection whose read names no elements:
+// its keyVersion would miss their changes.
 func (s *mixedStage) look(see func(*unlockedRead, *object.Input, *object.View)) {
 	if len(s.reads) == 0 {
 		return
 	}
 	s.tx.x.shared.mixer.node.Survey(s.survey, func(key int, in *object.Input, v *object.View) {
-		if !v.Keys[0].Row.HasElements {
+		if s.reads[key].elements || !v.Keys[0].Row.HasElements {
 			see(&s.reads[key], in, v)
 		}
 	})
@@ -166,7 +193,7 @@ func (m *mixer) keyOf(x *Executor, r *request) uint64 {
 		return 0
 	case x.shared.opt.Events.Classes()&command.EventMiss != 0: // both the transaction and Complete would publish a miss
 		return 0
-	case !r.t.write && !readsKeyRow(r.t.Command.Facts.Name):
+	case !r.t.write && (!surveyable(r.t.Command.Facts.Name) || len(r.op.Reads().Elements) > maxSurveyedElements):
 		return 0
 	}
 	keys := r.op.Reads().Keys
@@ -176,10 +203,14 @@ func (m *mixer) keyOf(x *Executor, r *request) uint64 {
 	return max(maphash.Bytes(m.seed, keys[0].Name), 1)
 }
 
-// readsKeyRow reports whether a command needs only its key's row and the time, which is all that a survey gives it.
-func readsKeyRow(name string) bool {
+// maxSurveyedElements is how many elements an unlocked read may name.
+const maxSurveyedElements = 32
+
+// surveyable reports whether a command needs only the time, its key's row, and elements by name or all elements. A survey gives it no more.
+func surveyable(name string) bool {
 	switch name {
-	case "get", "strlen", "exists", "type", "ttl", "pttl":
+	case "get", "strlen", "exists", "type", "ttl", "pttl",
+		"hget", "hmget", "hexists", "hstrlen", "hgetall", "sismember", "smismember", "smembers", "zscore", "zmscore":
 		return true
 	}
 	return false

@@ -124,7 +124,7 @@ func (q sequencer) describe(r *request) order.Step {
 	if c := (class{levels, r.t.DB}); c != q.class {
 		q.class, q.classes = c, q.classes+1
 	}
-	if r.shareable(x, s.Reach) {
+	if !write || r.shareable(x, s.Reach) { // a mixed stage checks the reads that it locks
 		transaction := route.Operation{Write: true, Level: levels.Write, Compound: true}
 		s.Class, s.MaySpan = q.classes, x.choose(&transaction, r.at.Slot).Path == route.Register
 	}

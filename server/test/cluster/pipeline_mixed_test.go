@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/server"
@@ -25,8 +27,12 @@ type slowSurveyor struct {
 
 func (n slowSurveyor) Survey(s cluster.Survey, see func(int, *object.Input, *object.View)) {
 	for i, key := range slices.Backward(s.Keys) {
-		s.Keys = []object.KeyRef{key}
-		n.Node.Survey(s, func(_ int, in *object.Input, v *object.View) { see(i, in, v) })
+		one := s
+		one.Keys = []object.KeyRef{key}
+		if s.Elements != nil {
+			one.Elements = s.Elements[i : i+1]
+		}
+		n.Node.Survey(one, func(_ int, in *object.Input, v *object.View) { see(i, in, v) })
 		(*n.hook.Load())()
 	}
 }
@@ -72,6 +78,64 @@ func TestMixedStageLitmus(t *testing.T) {
 			})
 		})
 	}
+}
+
+// validatingNode counts the transactions that have failed their validation.
+type validatingNode struct {
+	slowSurveyor
+	invalid *atomic.Int32
+}
+
+func (n validatingNode) Finish(calls []*cluster.Call) {
+	n.Node.Finish(calls)
+	if slices.ContainsFunc(calls, func(c *cluster.Call) bool { return errors.Is(c.Err, span.ErrInvalid) }) {
+		n.invalid.Add(1)
+	}
+}
+
+// A field that another client writes during the stage must fail the validation, even if the hash has its old contents again.
+func TestMixedStageValidatesElements(t *testing.T) {
+	for _, read := range []string{"HGET y f", "HMGET y f g", "HGETALL y"} {
+		for other, commits := range map[string]bool{"PING": true, "HSET y f 1": false, "HSET y f 1; HDEL y f": false, "DEL y; RPUSH y 1": false} {
+			synctest.Test(t, func(t *testing.T) {
+				var hook atomic.Pointer[func()]
+				var invalid atomic.Int32
+				w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, Slots: 1024}, func(o *server.Options) {
+					o.Node = validatingNode{slowSurveyor{o.Node.(*cluster.Node), &hook}, &invalid}
+				}).Settled()
+				c, second, looks := w.Dial(0), w.Dial(1), 0
+				c.Want(":1", "HSET", "y", "other", "1")
+				hook.Store(new(func() {
+					if looks++; looks == 1 {
+						second.Pipelined(other)
+						time.Sleep(10 * time.Millisecond) // of virtual time
+					}
+				}))
+				synctest.Wait()
+				got := c.Pipelined("INCR a; GET a; INCR b; GET b; INCR c; " + read + "; INCR d")
+				// The commands of an aborted stage run again, so the read shows the last write.
+				if now := second.Pipelined(read); !strings.HasSuffix(got, now+"; :1") || (invalid.Load() == 0) != commits {
+					t.Errorf("%s beside %s: %s after %d aborts, but it reads %s now", read, other, got, invalid.Load(), now)
+				}
+			})
+		}
+	}
+}
+
+func TestSessionsShareAStage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, Slots: 1024}).Settled()
+		c := w.Dial(0)
+		for i := range 7 {
+			c.Want("OK", "HMSET", fmt.Sprint(i), "ttl", "9", "data", strings.Repeat("v", i*i*100+1))
+		}
+		synctest.Wait()
+		before := w.Nodes[0].Stats().Spans
+		c.WantPipelined(`:1; ["9" nil]; :1; :901; :1; ["9"]; :1`, "EXPIRE 0 9; HMGET 1 ttl x; EXPIRE 2 9; HSTRLEN 3 data; EXPIRE 4 9; HMGET 5 ttl; EXPIRE 6 9")
+		if spans := w.Nodes[0].Stats().Spans - before; spans != 1 {
+			t.Errorf("%d transactions", spans)
+		}
+	})
 }
 
 func TestWhichPipelinesMix(t *testing.T) {
@@ -129,11 +193,18 @@ func TestMixedStagesAvoidHotKeys(t *testing.T) {
 
 func TestMixedStagesMatchAStandaloneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		writes := []string{"SET # 1", "SET # 2 NX", "INCR #", "INCR #; INCR #", "DEL #", "APPEND # 0", "HSET h# f 1", "RPUSH l# x"}
-		reads := []string{"GET #", "GET #", "STRLEN #", "EXISTS #", "TYPE #", "TTL #", "PTTL #", "GET h#"}
+		writes := []string{"SET # 1", "SET # 2 NX", "INCR #", "INCR #; INCR #", "DEL #", "APPEND # 0", "HSET h# f 1", "RPUSH l# x",
+			"HINCRBY h# g 1", "HDEL h# f", "DEL h#", "PERSIST h#", "SADD s# a", "SREM s# a", "ZINCRBY z# 1 a"}
+		reads := []string{"GET #", "GET #", "STRLEN #", "EXISTS #", "TYPE #", "TTL #", "PTTL #", "GET h#", "EXISTS h#",
+			"HMGET h# f g f", "HGET h# g", "HGET # f", "HGET l# f", "HEXISTS h# f", "HSTRLEN h# g", "HGETALL h#", "HGETALL l#", "HGETALL large",
+			"HMGET large 7 none", "SISMEMBER s# a", "SMISMEMBER s# a b", "SMEMBERS s#", "ZSCORE z# a", "ZMSCORE z# a b"}
 		w, alone := servertest.NewCluster(t, 3, 3), servertest.NewServer(t)
 		c, twin, random := w.Servers[0].DialForward(), alone.DialForward(), rand.New(rand.NewPCG(1, 2))
-		rounds := testseed.Size(20, 1)
+		for i := range 200 {
+			fill := fmt.Sprint("HSET large ", i, " ", strings.Repeat("v", 100))
+			c.WantPipelined(twin.Pipelined(fill), fill)
+		}
+		rounds := testseed.Size(40, 4)
 		for range rounds {
 			var commands []string
 			for i := range 40 {
