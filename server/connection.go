@@ -172,7 +172,7 @@ func helloCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		resp.BulkString("proto"), resp.Int(int64(s.out.proto)),
 		resp.BulkString("id"), resp.Int(s.id),
 		resp.BulkString("mode"), resp.BulkString(s.mode.name()),
-		resp.BulkString("role"), resp.BulkString(s.role.name()),
+		resp.BulkString("role"), resp.BulkString(s.roleName()),
 		resp.BulkString("modules"), describeModules(),
 	)
 }

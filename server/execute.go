@@ -122,6 +122,10 @@ func (s *session) run(args [][]byte) {
 
 // execute runs a command whose entry was found.
 func (s *session) execute(e *entry, args [][]byte) {
+	if s.out.announcing != nil && !e.pushes {
+		s.out.awaitSubscriptions()
+		s.releasePushes()
+	}
 	if s.out.gone && s.dropIfAbandoned(e, args) {
 		return
 	}
@@ -217,6 +221,9 @@ func (s *session) notFound(args [][]byte) resp.Error {
 		s.srv.log.Warn("possible attack: HTTP on a client port; the connection is closed", "client", s.addr)
 		s.out.abort()
 	}
+	if resp.EqualFold(args[0], "sentinel") {
+		s.probed()
+	}
 	for _, e := range s.srv.table.refused {
 		switch {
 		case !resp.EqualFold(args[0], e.name):
@@ -279,7 +286,14 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 		s.answer()
 		s.refreshLogin() // the command may have changed the user, or waited while another client did
 	}
-	if s.out.box.Held() && s.exec.Tracking == nil { // pushes wait for this reply
+	if s.out.announcing == nil {
+		s.releasePushes()
+	}
+}
+
+// releasePushes writes the replies that pushes wait for. A client that tracks keys holds its pushes for the whole batch.
+func (s *session) releasePushes() {
+	if s.out.box.Held() && s.exec.Tracking == nil {
 		s.out.flush()
 		s.out.box.Release()
 	}

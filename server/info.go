@@ -2,7 +2,9 @@ package server
 
 import (
 	"runtime/debug"
+	"slices"
 
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/internal/info"
 )
@@ -12,7 +14,28 @@ func infoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	req := s.srv.infoRequest(args, s.mode, s.port)
 	_, req.TCPPort = listenAddr(s.shown)
 	req.ClusterPort, req.Replication = !s.seesWhole(), s.replication()
+	req.ClusterPort = req.ClusterPort && !s.hidesCluster(req.Sections)
+	if keys, ok := s.srv.keys.(databaseFinder); ok && s.mode == plainMode {
+		req.Databases = keys.DatabasesAnywhere
+	}
 	return s.srv.info.Info(req)
+}
+
+// databaseFinder is a Keyspace that knows the databases of other nodes.
+type databaseFinder interface {
+	DatabasesAnywhere() [databases]keyspace.Database
+}
+
+var _ databaseFinder = (*keyspace.Keyspace)(nil)
+
+// hidesCluster reports whether a standalone node must deny being a cluster, because a copy tool would take only database 0.
+// INFO without sections never does: old cluster clients of redis-py begin with it.
+func (s *session) hidesCluster(sections [][]byte) bool {
+	if len(sections) == 0 || s.fetchedMap != 0 || !s.exec.Topology.Standalone() {
+		return false
+	}
+	all := s.srv.keys.Databases()
+	return slices.ContainsFunc(all[1:], func(db keyspace.Database) bool { return db.Keys > 0 })
 }
 
 // infoRequest returns the request for an INFO of a connection to port that is in mode m.

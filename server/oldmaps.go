@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math/rand/v2"
 	"net"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/internal/oldmap"
 	"github.com/rondokv/rondo/server/internal/redirect"
+	"github.com/rondokv/rondo/server/topology"
 )
 
 // ledgerWait is how long a command waits for the ledgers of the other primaries.
@@ -30,6 +32,7 @@ type oldMaps struct {
 	node    standInNode // nil: every map counts as current
 	history func() *redirect.History
 	nanos   func() int64
+	copied  bool // another node has answered the request for its ledger. Only share uses it
 }
 
 func newOldMaps(node Node, history func() *redirect.History, nanos func() int64) *oldMaps {
@@ -43,6 +46,24 @@ func newOldMaps(node Node, history func() *redirect.History, nanos func() int64)
 
 func (m *oldMaps) answer(question []byte) []byte {
 	return m.ledger.Answer(question, m.history(), time.Duration(m.nanos()))
+}
+
+// share exchanges the ledger's records with the other nodes, so that they outlive this process.
+func (m *oldMaps) share() {
+	t := m.history().Map
+	others := t.Nodes(func(o *topology.Member) bool { return !o.Failed && o.ID != t.Self })
+	if m.node == nil || len(others) == 0 {
+		return
+	}
+	if !m.copied {
+		source := others[rand.IntN(len(others))]
+		answer := m.node.SlotMaps().Ask([]object.NodeID{source}, oldmap.RequestCopy(), ledgerWait)[source]
+		m.ledger.Merge(answer)
+		m.copied = len(answer) > 0
+	}
+	if news := m.ledger.TakeNews(); news != nil {
+		m.node.SlotMaps().Ask(others, news, ledgerWait)
+	}
 }
 
 // judge asks all primaries about a client that is at this node.
@@ -99,6 +120,26 @@ func (s *session) recordVisit() {
 		s.visited = true
 		s.srv.oldMaps.ledger.Visit(s.host(), s.exec.Topology, s.srv.node.NowMillis())
 	}
+}
+
+// strayEvery is how often a connection records its commands for the slots of one other primary.
+const strayEvery = time.Second
+
+// recordStray records a command on another primary's slot. The client's map may lack that primary.
+func (s *session) recordStray(h *redirect.History, slot object.Slot) {
+	primary, now := h.Map.Place(slot).Primary, time.Duration(s.exec.Since)
+	if primary == h.Map.SelfIndex {
+		return
+	}
+	node := h.Map.Members[primary].Node
+	if last, ok := s.strays[node]; ok && now-last < strayEvery {
+		return
+	}
+	if s.strays == nil {
+		s.strays = make(map[object.NodeID]time.Duration)
+	}
+	s.strays[node] = now
+	s.srv.oldMaps.ledger.Stray(s.host(), node, now, s.srv.node.NowMillis())
 }
 
 // recordListing records that the client's map has this node, because the client lists its keys.

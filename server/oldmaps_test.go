@@ -90,6 +90,35 @@ func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
 	})
 }
 
+// No node knows of the client's map, as after a restart of all nodes.
+func TestTrafficRevealsOldMap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := servertest.NewCluster(t, 3, 3)
+		setOldMapKeys(w, "k")
+		old := []*servertest.Client{w.Servers[0].DialAs("jedis"), w.Servers[1].DialAs("jedis")}
+		old[0].Want("nil", "GET", w.TagAt(2))
+		wantAllKeys(t, old)
+		wantAllKeys(t, dialFirst(w, 3))
+		for _, c := range old {
+			c.Want("OK", "FLUSHALL")
+		}
+		w.Servers[0].DialForward().Want(":0", "DBSIZE")
+	})
+}
+
+func TestOldMapOutlastsItsSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := servertest.NewCluster(t, 4, 3)
+		setOldMapKeys(w, "k")
+		w.Kill(3, 2)
+		dialFirst(w, 3)[2].Do("CLUSTER", "SLOTS")
+		time.Sleep(2 * time.Second) // of virtual time
+		revive(w, 3, 3)
+		w.Kill(2, 4)
+		wantAllKeys(t, dialFirst(w, 2))
+	})
+}
+
 // Both clients have the same address, and use new connections. With one replica, no stand-in has the missing keys.
 func TestOldMapCoversAllKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -36,6 +37,16 @@ type replyWriter struct {
 	memory   *quota.Account
 	settings *atomic.Pointer[Settings]
 	box      push.Outbox
+	// announcing are the subscriptions that other nodes may not know yet. Nothing is written before they do, and only commands that subscribe
+	// or unsubscribe may run. So the subscriptions of a pipeline share one round trip.
+	announcing []*pubsub.Told
+}
+
+func (w *replyWriter) awaitSubscriptions() {
+	for _, announcement := range w.announcing {
+		announcement.Wait()
+	}
+	w.announcing = nil
 }
 
 // abort ends the connection without sending anything more.
@@ -140,6 +151,9 @@ func (w *replyWriter) flush() {
 func (w *replyWriter) write(b []byte) {
 	if w.broken {
 		return
+	}
+	if w.announcing != nil {
+		w.awaitSubscriptions()
 	}
 	if w.box.Hold() {
 		defer w.box.Release()

@@ -68,9 +68,17 @@ type ReplicaListener interface {
 	Master(client net.Conn) string
 }
 
-// masterOf returns the master that a client of a ReplicaListener is shown.
-func masterOf(ln ReplicaListener, client net.Conn) (host string, port int) {
-	host, text, _ := net.SplitHostPort(ln.Master(client)) // the listener returns a valid address
+// StandbyListener is a listener that has the role of a replica for some clients. They are served like all other clients.
+type StandbyListener interface {
+	TrackedListener
+	// MasterOf returns the host:port that a client knows as the master; empty if that is this port. It is called whenever the client is
+	// shown the role, with the name of its library, and with whether it has asked if the port is a Sentinel. Any goroutine may call it.
+	MasterOf(client *conn.Conn, library string, probes bool) string
+}
+
+// splitMaster splits the address of a master, which is valid or empty.
+func splitMaster(addr string) (host string, port int) {
+	host, text, _ := net.SplitHostPort(addr)
 	port, _ = strconv.Atoi(text)
 	return host, port
 }

@@ -58,7 +58,11 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	}
 	s.out.box.Open()
 	s.out.box.Hold()
-	return s.srv.hub.Subscribe(&s.out.box, t, args[1:], whole)
+	reply, announcement := s.srv.hub.Subscribe(&s.out.box, t, args[1:], whole)
+	if announcement.Pending() {
+		s.out.announcing = append(s.out.announcing, announcement)
+	}
+	return reply
 }
 
 // eventShare returns the client's share of the keyspace events, or nil if it gets all events.

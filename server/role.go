@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// role is what a port tells its clients that the node is. Rondo's nodes have no roles, so the role of a port never changes.
+// role is what a port tells its clients that the node is. Nodes have no roles, so a port keeps its role, except for a StandbyListener.
 type role uint8
 
 const (
@@ -17,9 +17,9 @@ const (
 	clusterReplicaRole       // Options.ClusterReplica
 )
 
-// name returns the role as HELLO shows it.
-func (r role) name() string {
-	if r == masterRole {
+// roleName returns the role as HELLO shows it.
+func (s *session) roleName() string {
+	if s.replication().MasterPort == 0 {
 		return "master"
 	}
 	return "replica"
@@ -35,7 +35,9 @@ func (s *Server) self() *topology.Member {
 func (s *session) replication() (r info.Replication) {
 	switch self := s.srv.self(); {
 	case s.role == sentinelReplicaRole:
-		r.MasterHost, r.MasterPort = masterOf(s.srv.opt.Replica, s.conn)
+		r.MasterHost, r.MasterPort = splitMaster(s.srv.opt.Replica.Master(s.conn))
+	case s.standby != nil:
+		r.MasterHost, r.MasterPort = splitMaster(s.standby.MasterOf(s.conn, s.attrs.library(), s.probes))
 	case s.role == clusterReplicaRole:
 		r.MasterHost, r.MasterPort, r.ReadOnly, r.Offset = self.Host, self.Port, true, self.ReplicationOffset()
 	case s.port == clusterMode:
@@ -46,7 +48,7 @@ func (s *session) replication() (r info.Replication) {
 
 func roleCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	r := s.replication()
-	if s.role != masterRole {
+	if r.MasterPort != 0 {
 		return resp.Array(resp.BulkString("slave"), resp.BulkString(r.MasterHost), resp.Int(int64(r.MasterPort)),
 			resp.BulkString("connected"), resp.Int(r.Offset))
 	}

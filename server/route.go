@@ -20,6 +20,15 @@ func (s *session) turn() {
 	}
 }
 
+// probed is for a client that asks whether the node is a Sentinel. Such a client tries out what kind of server it has, and needs no cluster.
+// So a standalone node serves it like the forwarding port from then on, unless the client could want the replica in the slot map.
+func (s *session) probed() {
+	s.probes = true
+	if s.exec.Topology.Standalone() && s.srv.opt.ClusterReplica == nil {
+		s.port = plainMode
+	}
+}
+
 // batch is the commands that a session is serving. It implements redirect.Batch.
 type batch struct {
 	cmds     [][][]byte
@@ -117,7 +126,7 @@ func (s *session) endRouting() {
 // redirect counts and returns the MOVED for a key of this slot; empty: this node serves it. If mayNudge is set, a client with an old
 // map may get a MOVED although this node could serve the key.
 func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
-	if s.mode != clusterMode {
+	if s.mode != clusterMode || len(s.tx.watched) > 0 && s.router.SplitsTransactions() {
 		return ""
 	}
 	s.recordVisit()
@@ -126,6 +135,9 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	}
 	h, c := s.history(), redirect.Command{Slot: slot, Now: time.Duration(s.exec.Since), Batch: &s.batch}
 	c.MayNudge = mayNudge && !s.choseReplica() && !s.tx.open && len(s.tx.watched) == 0
+	if s.router.KeepsOldMap() && !s.choseReplica() {
+		s.recordStray(h, slot)
+	}
 	verdict, target := s.router.Route(h, c)
 	if verdict == redirect.Nudge {
 		s.srv.totals.Nudges.Add(1)

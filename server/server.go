@@ -267,6 +267,7 @@ func (s *Server) Start() {
 	s.loops.Go(s.sample)
 	s.loops.Go(func() { s.clientMemory.Run(s.drained) })
 	s.loops.Go(s.watchSlots)
+	s.loops.Go(func() { s.every(time.Second, s.oldMaps.share) })
 	s.loops.Go(func() { s.pushes.Run(s.drained) })
 	s.loops.Go(func() { s.tracker.Run(s.closed) })
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/conn"
@@ -57,7 +58,7 @@ type session struct {
 	// The fields that commands change. Only the connection's goroutine uses them.
 	feed     *monitor.Feed // of MONITOR
 	mode     mode
-	port     mode // of the listener
+	port     mode // of the listener, but see probed
 	role     role // of the listener
 	db       uint8
 	reply    replyMode
@@ -78,7 +79,8 @@ type session struct {
 
 	fetchedMap  uint64 // the version of the last slot map that this connection has asked for
 	ledgerEntry oldmap.Connection
-	visited     bool // the ledger has recorded the first command on keys
+	visited     bool                            // the ledger has recorded the first command on keys
+	strays      map[object.NodeID]time.Duration // see recordStray
 
 	id      int64
 	addr    string // of the client's side
@@ -86,7 +88,9 @@ type session struct {
 	created int64  // srv.nanos
 	shared  bool   // the listener is Options.Tracked, and there is Options.AskPeers
 
-	shown net.Listener // as in clientPort
+	shown   net.Listener    // as in clientPort
+	standby StandbyListener // the listener, or nil
+	probes  bool            // see probed
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
 	attrs         clientAttrs
@@ -110,6 +114,7 @@ func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 		client.shown = p.shown
 	}
 	_, client.tracked = p.ln.(TrackedListener)
+	client.standby, _ = p.ln.(StandbyListener)
 	client.shared = client.tracked && p.role == masterRole && s.opt.AskPeers != nil
 	if !s.sessions.add(client, s.live.Load().MaxClients) {
 		return nil, resp.ErrMaxClients
@@ -227,6 +232,13 @@ func (a *clientAttrs) clientName() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.name
+}
+
+// library returns the name set by CLIENT SETINFO; empty: none.
+func (a *clientAttrs) library() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.libName
 }
 
 // reset clears what RESET clears. The library stays.

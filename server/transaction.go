@@ -147,7 +147,7 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	slot, one := s.srv.opt.Layout.SlotOf(keys)
 	wide := !one || s.tx.wide || len(s.tx.watched) > 0 && slot != s.tx.slot
-	if !wide {
+	if !wide && !s.router.SplitsTransactions() {
 		if to := s.redirect(slot, false); to != "" {
 			return to.Value()
 		}
@@ -199,11 +199,7 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if bad != "" {
 		return bad.Value()
 	}
-	if slot, one := x.tx.Slot(); one {
-		if to := s.redirect(slot, false); to != "" {
-			return to.Value()
-		}
-	} else if to := s.redirectSeveral(x.queue...); to != "" {
+	if to := x.redirect(); to != "" {
 		return to.Value()
 	}
 	if failed { // a Redis Cluster checks the slots first
@@ -231,6 +227,20 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 		}
 	}
 	return reply
+}
+
+// redirect returns the reply to a transaction that must not run at this node; empty: it runs.
+func (x *execution) redirect() resp.Error {
+	s := x.s
+	switch slot, one := x.tx.Slot(); {
+	case !one:
+		return s.redirectSeveral(x.queue...)
+	case !s.router.SplitsTransactions():
+		return s.redirect(slot, false)
+	case s.router.Fenced(slot):
+		return resp.ExecAborted("an earlier command on its slot was redirected; send it again")
+	}
+	return ""
 }
 
 // prepare checks the rights to the queued commands, and plans their operations.
@@ -417,6 +427,7 @@ func (x *execution) runHandler(i int) {
 		return
 	}
 	*r = q.e.run(x.s, q.e.cmd, q.args)
+	x.s.out.awaitSubscriptions()
 	if r.Kind == resp.KindNone {
 		*r = resp.Nil() // every element of an array needs a value
 	}

@@ -75,6 +75,8 @@ const (
 	Scanned Question = nested | 18
 	// SlotMaps: a client -> the slot maps that the node has handed out. Package server/internal/oldmap has the bytes.
 	SlotMaps Question = nested | 19
+	// Databases: -> (keys u64 | keys with an expiry u64)*, of the node's store, for each database
+	Databases Question = nested | 20
 	// SyncLog: (node u64)* -> node u64 | uptime in ns u64 | (ns u64)*, once the node has synced its log. The last numbers say how long
 	// ago each named node's last message came. An older node names no nodes, and answers without these numbers.
 	SyncLog Question = nested | 32

@@ -57,7 +57,7 @@ func (r *sentinelRole) connect(cfg conf.Config, ln listeners, n *Node, o *server
 	data := announced{bound: addr(ln.sentinel), as: r.address}.sibling(addr(ln.sentinelData), cfg.SentinelDataAdvertise)
 	id, _, _ := n.store.Identity()
 	r.self = choice.Node{ID: id, Sentinel: r.address, Data: data}
-	ln.sentinelData.Isolated, o.Tracked = n.isolated, ln.sentinelData
+	ln.sentinelData.Isolated, ln.sentinelData.Directory, ln.sentinelData.Own, o.Tracked = n.isolated, r.directory, data, ln.sentinelData
 	if n.members != nil {
 		o.AskPeers = r.peers.Ask
 	}

@@ -42,6 +42,7 @@ func clientSetInfo(s *session, args [][]byte) resp.Value {
 		return resp.LibInfo(attribute).Value()
 	case attribute == "lib-name":
 		s.library = string(args[3])
+		s.needsStandbys.Store(isStackExchange(s.library))
 	default:
 		s.version = string(args[3])
 	}

@@ -24,11 +24,14 @@ const (
 // many clients ask a Sentinel only when they connect.
 type DataPort struct {
 	*net.TCPListener
-	// Isolated reports whether the node lacks its quorums, and may wait for other nodes. Set it before the port is served.
-	Isolated func() bool
+	// The exported fields must be set before the port is served.
+	Isolated  func() bool // reports whether the node lacks its quorums, and may wait for other nodes
+	Directory *Directory
+	Own       string // the address of the node's data port
 
 	checks   singleflight.Group
 	refusing atomic.Bool
+	roles    shownRoles
 
 	mu       sync.Mutex
 	conns    []*conn.Conn
@@ -93,12 +96,7 @@ func (p *DataPort) advance(wanted bool) (open []*conn.Conn, unwantedFor time.Dur
 
 // ReplicaPort is the listener of the port that Sentinels list as a replica. It is a port of its own, because clients check the role of
 // a master and of a replica with the same commands.
-type ReplicaPort struct {
-	DataPort
-	// Directory and Own, the address of the node's data port, must be set before the port is served.
-	Directory *Directory
-	Own       string
-}
+type ReplicaPort struct{ DataPort }
 
 // Master implements server.ReplicaListener.
 func (p *ReplicaPort) Master(client net.Conn) string {

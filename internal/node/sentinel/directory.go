@@ -34,6 +34,8 @@ type Member struct {
 type Status struct {
 	Condition choice.Condition
 	Members   []Member
+
+	connections int // see choice.Report
 }
 
 // Asker sends a question to another node, and waits for the answer. *ask.Exchange implements it.
@@ -70,7 +72,7 @@ type peer struct {
 
 // NewDirectory returns the directory of a node that does not serve yet.
 func NewDirectory(self object.NodeID, inc object.Incarnation) *Directory {
-	own := &choice.Report{Node: choice.Node{ID: self}, Incarnation: inc}
+	own := &choice.Report{Node: choice.Node{ID: self}, Incarnation: inc, Standby: true}
 	return &Directory{own: own, view: choice.NewView(own, nil), peers: map[object.NodeID]*peer{}, pins: map[choice.Client]usedPin{}}
 }
 
@@ -113,7 +115,7 @@ func (d *Directory) update(self choice.Node, s Status) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.trackLocked(s.Members)
-	next := choice.Report{Node: self, Incarnation: d.own.Incarnation, Condition: s.Condition}
+	next := choice.Report{Node: self, Incarnation: d.own.Incarnation, Condition: s.Condition, Standby: true, Connections: s.connections}
 	var others []*choice.Report
 	for _, m := range s.Members {
 		p := d.peers[m.ID]
@@ -168,7 +170,8 @@ func (d *Directory) repinLocked() map[choice.Client]choice.Pin {
 
 func (d *Directory) publishLocked(next choice.Report, pins map[choice.Client]choice.Pin) {
 	old := d.own
-	if old.Sequence == 0 || next.Condition != old.Condition || !slices.Equal(next.Reaches, old.Reaches) || !maps.Equal(pins, old.Pins) {
+	same := next.Condition == old.Condition && next.Connections == old.Connections && slices.Equal(next.Reaches, old.Reaches)
+	if old.Sequence == 0 || !same || !maps.Equal(pins, old.Pins) {
 		next.Sequence, next.Pins = old.Sequence+1, pins
 		d.own = &next
 		d.encoded, _ = json.Marshal(d.own) // numbers and strings always encode
@@ -218,11 +221,22 @@ func (d *Directory) assign(c choice.Client) *assignment {
 		return nil
 	}
 	d.keepLocked(c, pin)
-	return &assignment{master: master, moves: pin.Moves, sentinels: d.view.Sentinels(), replicas: d.view.Replicas()}
+	a := &assignment{master: master, moves: pin.Moves, sentinels: d.view.Sentinels(), replicas: d.view.Replicas()}
+	if c == choice.WithStandbys {
+		a.replicas = d.view.Standbys(master.ID)
+	}
+	return a
+}
+
+// hasStandbys reports whether the nodes can serve choice.WithStandbys.
+func (d *Directory) hasStandbys() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.view.HasStandbys()
 }
 
 func (d *Directory) keepLocked(c choice.Client, pin choice.Pin) {
-	if _, known := d.pins[c]; known || len(d.pins) < maxPins {
+	if _, known := d.pins[c]; known || len(d.pins) < maxPins || c == choice.WithStandbys {
 		d.pins[c] = usedPin{Pin: pin, used: time.Now()}
 	}
 }

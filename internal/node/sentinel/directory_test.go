@@ -17,10 +17,11 @@ type datacenter []*simulatedNode
 
 type simulatedNode struct {
 	*Directory
-	all       *datacenter
-	self      Member // Reachable is false while it is paused
-	condition choice.Condition
-	lossy     bool // its questions are lost
+	all         *datacenter
+	self        Member // Reachable is false while it is paused
+	condition   choice.Condition
+	connections int
+	lossy       bool // its questions are lost
 }
 
 func (n *simulatedNode) Ask(to object.NodeID, _ ask.Question, body []byte, _ time.Duration) ([]byte, error) {
@@ -40,7 +41,7 @@ func (n *simulatedNode) step() {
 	if !n.self.Reachable {
 		return
 	}
-	s := Status{Condition: n.condition}
+	s := Status{Condition: n.condition, connections: n.connections}
 	for _, other := range *n.all {
 		if other != n {
 			s.Members = append(s.Members, other.self)
@@ -143,4 +144,21 @@ func TestPinsAreLimitedAndExpire(t *testing.T) {
 			t.Errorf("reported pins: %v, want %v", shared, want)
 		}
 	})
+}
+
+func TestStandbysMoveOnlyToKnownNodes(t *testing.T) {
+	for known := range 4 {
+		dc := newDatacenter(4)
+		first := dc[0].assign(choice.WithStandbys).master.ID
+		if first == dc[known].self.ID {
+			continue
+		}
+		dc[known].connections = 1
+		dc.settle()
+		dc[first-1].self.Reachable = false
+		dc.settle()
+		if a := dc[known].assign(choice.WithStandbys); a.master.ID != dc[known].self.ID || len(a.replicas) != 3 {
+			t.Errorf("a client that knows node %d gets %+v", known+1, a)
+		}
+	}
 }

@@ -132,6 +132,9 @@ func reset(s *session, args [][]byte) resp.Value {
 }
 
 func info(s *session, args [][]byte) resp.Value {
+	if len(args) == 2 && resp.EqualFold(args[1], "replication") { // only StackExchange.Redis asks that, and it gives no name by default
+		s.needsStandbys.Store(true)
+	}
 	o := &s.sentinel.o
 	status, a := "ok", s.assign()
 	if a == nil {

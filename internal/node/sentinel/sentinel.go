@@ -95,6 +95,7 @@ func (s *Sentinel) update() {
 	if s.stopping.Load() {
 		status.Condition = min(status.Condition, choice.Stopping)
 	}
+	status.connections = s.o.Data.updateRoles()
 	refused := s.o.Data.refusing.Load()
 	wanted := s.o.Directory.update(s.o.Self, status)
 	assignments := map[choice.Client]*assignment{}
@@ -110,10 +111,11 @@ func (s *Sentinel) update() {
 		if notified == nil {
 			continue
 		}
-		if assignments[c.client] == nil {
-			assignments[c.client] = s.o.Directory.assign(c.client)
+		client := c.client()
+		if assignments[client] == nil {
+			assignments[client] = s.o.Directory.assign(client)
 		}
-		if now := assignments[c.client]; now == nil || now.differs(notified) {
+		if now := assignments[client]; now == nil || now.differs(notified) {
 			c.conn.Wake() // a busy connection can miss this, and is then woken by the next update
 		}
 	}
@@ -152,7 +154,7 @@ func (s *Sentinel) admit(c *conn.Conn) (conn.Handler, resp.Error) {
 	if !s.logins.Admits(remote) {
 		return nil, resp.ErrProtected
 	}
-	client := &session{sentinel: s, conn: c, client: clientOf(c), proto: 2, created: c.LastRead()}
+	client := &session{sentinel: s, conn: c, address: clientOf(c), proto: 2, created: c.LastRead()}
 	client.login, _ = s.logins.Default(remote) // nil if the client must log in
 	c.SetAuthenticated(client.allowed())
 	added := s.add(client)

@@ -16,13 +16,15 @@ const flushAt = 64 << 10
 type session struct {
 	sentinel *Sentinel
 	conn     *conn.Conn
-	client   choice.Client
+	address  choice.Client
 	id       int64
 	created  int64 // conn.Group.Now
 	// shown is the state for CLIENT LIST. Other goroutines read it.
 	shown atomic.Pointer[server.ForeignClient]
 	// notified is the state that a subscriber knows; nil without subscriptions. Other goroutines read it.
 	notified atomic.Pointer[assignment]
+	// needsStandbys says that the client is StackExchange.Redis. Other goroutines read it.
+	needsStandbys atomic.Bool
 
 	login              *server.Login // nil: the client has not logged in
 	name               string
@@ -89,7 +91,15 @@ func (s *session) revoked() bool { return s.login != nil && !s.login.Valid() }
 func (s *session) confined() bool { return s.proto == 2 && s.Passive() }
 
 // assign returns the client's node; nil if this Sentinel cannot name one.
-func (s *session) assign() *assignment { return s.sentinel.o.Directory.assign(s.client) }
+func (s *session) assign() *assignment { return s.sentinel.o.Directory.assign(s.client()) }
+
+// client returns the client that the connection belongs to. Any goroutine may call it.
+func (s *session) client() choice.Client {
+	if s.needsStandbys.Load() && s.sentinel.o.Directory.hasStandbys() {
+		return choice.WithStandbys
+	}
+	return s.address
+}
 
 // hangUp closes the connection without a reply. It is the one answer after which every client library tries its next Sentinel.
 func (s *session) hangUp() resp.Value {

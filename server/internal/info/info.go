@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -25,6 +26,8 @@ type Request struct {
 
 	// InScript leaves out the section Ring. That section locks partitions, and a script holds such locks already.
 	InScript bool
+	// Databases may replace that of Sources.Keys.
+	Databases func() [object.DBCount]keyspace.Database
 	// Pending is what the writes of the calling script add to the counts of keys.
 	Pending [object.DBCount]command.KeyCounts
 

@@ -313,7 +313,10 @@ func (r *reply) cpu() {
 func (r *reply) cluster() { r.Bool("cluster_enabled", r.ClusterPort) }
 
 func (r *reply) keyspace() {
-	for db, n := range r.src.Keys.Databases() {
+	if r.Databases == nil {
+		r.Databases = r.src.Keys.Databases
+	}
+	for db, n := range r.Databases() {
 		n.Keys, n.Expires = n.Keys+r.Pending[db].Keys, n.Expires+r.Pending[db].Expires
 		if n.Keys <= 0 || db != 0 && r.ClusterMode {
 			continue

@@ -1,6 +1,7 @@
 package oldmap
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -11,8 +12,7 @@ import (
 )
 
 const (
-	// grace is how long any client may lack a new primary. go-redis and Redisson reload their maps within a minute, and a
-	// busy client is redirected sooner.
+	// grace is how long any client may lack a new primary. go-redis and Redisson reload their maps within a minute.
 	grace = 2 * time.Minute
 	// maxHandouts limits the different sets of primaries. At the limit, the set that was handed out longest ago is dropped.
 	maxHandouts = 64
@@ -34,6 +34,13 @@ type host struct {
 	// common are the primaries that were in every map, by handout.local. The slices are never changed.
 	common map[bool][]object.NodeID
 	listed listing
+	strays map[object.NodeID]stray // by the primary of the command's slot
+}
+
+// stray is a host's latest command for the slot of another primary.
+type stray struct {
+	at     time.Duration
+	millis int64
 }
 
 // listing is a host's first KEYS or SCAN under one version of the map.
@@ -42,8 +49,8 @@ type listing struct {
 	at      time.Duration
 }
 
+// receive records a map that the host has fetched. The caller sets latest.
 func (h *host) receive(next handout) {
-	h.latest = next
 	common := next.primaries
 	if before, ok := h.common[next.local]; ok && !slices.Equal(before, common) {
 		common = slices.DeleteFunc(slices.Clone(before), func(id object.NodeID) bool { return !slices.Contains(next.primaries, id) })
@@ -65,12 +72,25 @@ func (h *host) lacked(t *topology.Topology, local bool) (nodes []object.NodeID) 
 	return nodes
 }
 
-// Ledger records the slot maps that one node has handed out. Its zero value is ready, and any goroutine may use it.
+// bypassed returns report.bypassed. Recent commands outweigh any map, because that may be the map of another client.
+func (h *host) bypassed(now time.Duration) (all []omission) {
+	for node, s := range h.strays {
+		if now-s.at < grace {
+			s.millis = math.MaxInt64
+		}
+		all = append(all, omission{node, s.millis})
+	}
+	return all
+}
+
+// Ledger records the slot maps that clients have fetched, and how they have used one node.
+// Its zero value is ready, and any goroutine may use it.
 type Ledger struct {
 	mu       sync.Mutex
 	handouts []handout // the latest for each set of primaries, oldest first
 	hosts    map[string]*host
 	open     connections
+	news     map[string]bool // the addresses whose latest map the other nodes lack
 }
 
 // Track records that a connection has opened, or has fetched a map, while the node's map has this version.
@@ -106,7 +126,23 @@ func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) {
 		l.handouts = slices.Delete(l.handouts, 0, 1)
 	}
 	l.handouts = append(l.handouts, next)
-	l.hostLocked(to.Host).receive(next)
+	client := l.hostLocked(to.Host)
+	if client.latest.local != next.local || !slices.Equal(client.latest.primaries, next.primaries) {
+		l.news[to.Host] = true
+	}
+	client.receive(next)
+	client.latest = next
+}
+
+// Stray records that a client has sent this node a command for the slot of another primary. now is on the clock of Answer.
+func (l *Ledger) Stray(address string, primary object.NodeID, now time.Duration, nowMillis int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	client := l.hostLocked(address)
+	if client.strays == nil {
+		client.strays = make(map[object.NodeID]stray)
+	}
+	client.strays[primary] = stray{now, nowMillis}
 }
 
 // Visit records that a client has come to this node. That shows nothing about its map unless the node is a primary.
@@ -134,11 +170,12 @@ func (l *Ledger) hostLocked(address string) *host {
 		return h
 	}
 	if l.hosts == nil {
-		l.hosts = make(map[string]*host)
+		l.hosts, l.news = make(map[string]*host), make(map[string]bool)
 	}
 	if len(l.hosts) == maxHosts {
 		for victim := range l.hosts {
 			delete(l.hosts, victim)
+			delete(l.news, victim)
 			break
 		}
 	}
@@ -146,9 +183,19 @@ func (l *Ledger) hostLocked(address string) *host {
 	return l.hosts[address]
 }
 
-// Answer returns this node's answer to an encoded Question. now is on the clock of h.
-func (l *Ledger) Answer(question []byte, h *redirect.History, now time.Duration) []byte {
-	q := decodeQuestion(question)
+// Answer returns this node's answer to an encoded Question, to RequestCopy, or to the news of another ledger. now is on the clock of h.
+func (l *Ledger) Answer(message []byte, h *redirect.History, now time.Duration) []byte {
+	switch {
+	case isKind(message, kindRecords):
+		l.Merge(message)
+		return nil
+	case isKind(message, kindRequest):
+		return l.copy()
+	}
+	return l.report(decodeQuestion(message), h, now).encode()
+}
+
+func (l *Ledger) report(q Question, h *redirect.History, now time.Duration) report {
 	h = h.For(q.Local)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,6 +206,7 @@ func (l *Ledger) Answer(question []byte, h *redirect.History, now time.Duration)
 		if client.latest.local == q.Local {
 			r.fetched, r.primaries = client.latest.at, client.latest.primaries
 		}
+		r.bypassed = client.bypassed(now)
 	}
 	for i, m := range h.Map.Members {
 		if len(m.Slots) > 0 && !h.PromotedWithin(i, grace, now) { // a member without slots may be a primary for the asking node already
@@ -171,7 +219,7 @@ func (l *Ledger) Answer(question []byte, h *redirect.History, now time.Duration)
 			}
 		}
 	}
-	return r.encode()
+	return r
 }
 
 // PromotedAfter returns the primaries that got their first slot after a version of the map.

@@ -56,6 +56,42 @@ func (c *trio) want(host, want string) {
 	}
 }
 
+func TestRecordsOutliveTheirNode(t *testing.T) {
+	c := &trio{t: t}
+	c.down(3)
+	c.fetch("idle", 1)
+	c.fetch("shared", 1)
+	c.down()
+	c.fetch("shared", 1)
+	c.fetch("new", 1)
+	c.ledgers[2].Answer(c.ledgers[1].TakeNews(), c.histories[2], c.now)
+	c.fetch("new", 1)
+	if news := c.ledgers[1].TakeNews(); news != nil {
+		t.Errorf("the same map again is news: %x", news)
+	}
+	c.ledgers[3].Merge(c.ledgers[2].Answer(RequestCopy(), c.histories[2], c.now))
+	c.ledgers[1], c.ledgers[2] = Ledger{}, Ledger{}
+	c.want("idle", "missing [3] unseen [3] stand-ins [1 2]")
+	c.caution = Forever
+	c.want("shared", "missing [3] unseen [] stand-ins [1 2]")
+	c.want("new", "missing [] unseen [] stand-ins [1 2 3]")
+}
+
+func TestStrayCommandsShowAnOldMap(t *testing.T) {
+	const current, old = "missing [] unseen [] stand-ins [1 2 3]", "missing [3] unseen [] stand-ins [1 2]"
+	c := &trio{t: t}
+	c.down()
+	for _, host := range []string{"idle", "shared"} {
+		c.ledgers[1].Stray(host, 3, c.now, c.tick())
+	}
+	c.fetch("shared", 2)
+	c.want("shared", old)
+	c.want("other", current)
+	c.now += grace
+	c.want("idle", old)
+	c.want("shared", current)
+}
+
 func TestVerdictsAfterReturn(t *testing.T) {
 	const current, doubtful, old = "missing [] unseen [] stand-ins [1 2 3]", "missing [3] unseen [] stand-ins [1 2]", "missing [3] unseen [3] stand-ins [1 2]"
 	c := &trio{t: t}

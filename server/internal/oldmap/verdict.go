@@ -55,6 +55,14 @@ func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte, c Cautio
 			omitted[o.node] = max(omitted[o.node], o.at)
 		}
 	}
+	const longAgo = 1 // if all primaries are missing, a bypassed one is the best stand-in: its slots may only have moved
+	for _, r := range reports {
+		for _, o := range r.bypassed {
+			if o.at >= newest.fetched {
+				omitted[o.node] = max(omitted[o.node], longAgo)
+			}
+		}
+	}
 	for _, node := range primaries {
 		if reports[node].visited < newest.fetched && !slices.Contains(newest.primaries, node) {
 			v.Unseen, omitted[node] = append(v.Unseen, node), math.MaxInt64

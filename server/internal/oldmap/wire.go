@@ -40,6 +40,7 @@ type report struct {
 	promoted  []object.NodeID // after the version of the host's oldest Connection
 	listed    bool            // the host has listed the node's keys under the present map, at least grace ago
 	omissions []omission
+	bypassed  []omission // when the host last sent the node a command for the slot of each other primary
 }
 
 // omission says when any client last got a map without a node that is now a new primary.
@@ -55,13 +56,13 @@ func (r report) encode() []byte {
 		b[0] = 1
 	}
 	for _, nodes := range [][]object.NodeID{r.primaries, r.lacked, r.promoted} {
-		b = binary.AppendUvarint(b, uint64(len(nodes)))
-		for _, node := range nodes {
-			b = put(b, uint64(node))
-		}
+		b = appendNodes(b, nodes)
 	}
 	for _, o := range r.omissions {
 		b = put(put(b, uint64(o.node)), uint64(o.at))
+	}
+	for _, o := range r.bypassed {
+		b = put(put(b, uint64(o.node)), uint64(-o.at))
 	}
 	return b
 }
@@ -71,15 +72,32 @@ func decodeReport(b []byte) report {
 	in := codec.NewReader(b, ask.ErrMalformed)
 	r := report{listed: in.Uint8() == 1, visited: int64(in.Uint64()), fetched: int64(in.Uint64())}
 	for _, nodes := range []*[]object.NodeID{&r.primaries, &r.lacked, &r.promoted} {
-		for range in.Count(8, math.MaxUint16) {
-			*nodes = append(*nodes, object.NodeID(in.Uint64()))
-		}
+		*nodes = readNodes(&in)
 	}
 	for in.Err() == nil && in.Len() > 0 {
-		r.omissions = append(r.omissions, omission{object.NodeID(in.Uint64()), int64(in.Uint64())})
+		if node, at := object.NodeID(in.Uint64()), int64(in.Uint64()); at < 0 {
+			r.bypassed = append(r.bypassed, omission{node, -at})
+		} else {
+			r.omissions = append(r.omissions, omission{node, at})
+		}
 	}
 	if in.Err() != nil {
 		return report{}
 	}
 	return r
+}
+
+func appendNodes(b []byte, nodes []object.NodeID) []byte {
+	b = binary.AppendUvarint(b, uint64(len(nodes)))
+	for _, node := range nodes {
+		b = binary.BigEndian.AppendUint64(b, uint64(node))
+	}
+	return b
+}
+
+func readNodes(in *codec.Reader) (nodes []object.NodeID) {
+	for range in.Count(8, math.MaxUint16) {
+		nodes = append(nodes, object.NodeID(in.Uint64()))
+	}
+	return nodes
 }

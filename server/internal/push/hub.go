@@ -146,17 +146,10 @@ func (h *Hub) deliver(m *pubsub.Message, local bool) (clients int) {
 	return clients
 }
 
-// Subscribe adds subscriptions and returns the reply. It waits until the other nodes know of them, so the client receives
-// every message that is published after the reply. REQUIRES: o.Held, which keeps the messages behind the reply.
-func (h *Hub) Subscribe(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) resp.Value {
-	reply, announcement := h.add(o, t, names, clusterWide)
-	if announcement != nil {
-		announcement.Wait()
-	}
-	return resp.Encoded(reply)
-}
-
-func (h *Hub) add(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) (reply []byte, announcement *pubsub.Told) {
+// Subscribe adds subscriptions. The client must get the reply only when the other nodes know of them, so that it receives every message
+// that is published after the reply. The announcement may be nil. REQUIRES: o.Held, which keeps the messages behind the reply.
+func (h *Hub) Subscribe(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) (_ resp.Value, announcement *pubsub.Told) {
+	var reply []byte
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var changes []pubsub.Interest
@@ -178,7 +171,7 @@ func (h *Hub) add(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) (
 		}
 		reply = appendConfirmation(reply, o, t, "subscribe", n)
 	}
-	return reply, h.announceLocked(changes)
+	return resp.Encoded(reply), h.announceLocked(changes)
 }
 
 // Unsubscribe removes subscriptions, or all of a kind if names is empty, and returns the reply.

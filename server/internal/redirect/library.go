@@ -16,6 +16,9 @@ type library struct {
 	// scatters: a MOVED in a pipeline corrects only one slot of the library's map. While a slot names an unreachable node, the library
 	// sends each command on it to a random node, which reorders them.
 	scatters bool
+	// splitsTransactions: the library handles a MOVED for each part of a transaction by itself. It would fail the commands of a transaction
+	// that it then commits, or watch keys at another node.
+	splitsTransactions bool
 	// jedis: see springOnJedis.
 	jedis bool
 }
@@ -33,7 +36,8 @@ const (
 // MOVED, and a pipeline of one command looks like a single command. Spring Data Redis has no cluster pipelines on Jedis.
 var springOnJedis = library{resends: oneCommand, jedis: true}
 
-// libraryNamed returns the library with a name from CLIENT SETINFO LIB-NAME. Add only libraries that the suite "failover" runs.
+// libraryNamed returns the library with a name from CLIENT SETINFO LIB-NAME.
+// Add only libraries that were run through the faults of the suite "failover".
 func libraryNamed(name string) library {
 	name, _, _ = strings.Cut(name, "(") // a framework's name may follow
 	switch {
@@ -45,6 +49,8 @@ func libraryNamed(name string) library {
 		return library{resends: oneSlot, shares: true}
 	case strings.HasPrefix(name, "Glide"):
 		return library{resends: anyBatch, shares: true, redial: 6 * time.Second, scatters: true}
+	case strings.HasPrefix(name, "SE.Redis"):
+		return library{resends: anyBatch, shares: true, redial: 20 * time.Second, scatters: true, splitsTransactions: true}
 	}
 	return library{jedis: name == "jedis"}
 }

@@ -49,7 +49,7 @@ func (n *nudger) asReplica(h *History, c Command, primary int32) bool {
 		return false
 	}
 	if lost := h.latestMissing(); n.library.scatters && lost.version != 0 && h.movedAt(c.Slot).version == lost.version {
-		return true
+		return n.library.follows(h, c, primary)
 	}
 	if n.stray.version != h.Map.Version {
 		n.stray = change{h.Map.Version, c.Now}

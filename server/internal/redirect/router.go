@@ -51,6 +51,7 @@ type Router struct {
 	nudger  nudger
 	loops   loopBreaker
 	roster  roster
+	named   bool // the client has named its library
 }
 
 // Open records the map under which the connection was opened.
@@ -62,7 +63,9 @@ func (r *Router) Assume(version uint64) {
 }
 
 // SetLibrary records the name from CLIENT SETINFO LIB-NAME.
-func (r *Router) SetLibrary(name string) { r.nudger.library, r.roster = libraryNamed(name), nil }
+func (r *Router) SetLibrary(name string) {
+	r.nudger.library, r.roster, r.named = libraryNamed(name), nil, true
+}
 
 // AskedForNodes records CLUSTER NODES, and reports whether the client routes its commands by another map, which may be older.
 func (r *Router) AskedForNodes() bool {
@@ -74,6 +77,15 @@ func (r *Router) AskedForNodes() bool {
 
 // nudgeable reports whether the library is known to follow a MOVED.
 func (r *Router) nudgeable() bool { return r.nudger.library.resends != noBatch }
+
+// KeepsOldMap reports whether the client is a library that no nudge can make reload its map.
+func (r *Router) KeepsOldMap() bool { return r.named && !r.nudgeable() }
+
+// SplitsTransactions reports whether no command from WATCH or MULTI up to EXEC may get MOVED.
+func (r *Router) SplitsTransactions() bool { return r.nudger.library.splitsTransactions }
+
+// Fenced reports whether a command on a slot could overtake a redirected command.
+func (r *Router) Fenced(slot object.Slot) bool { return r.fenceOf(slot) != nil }
 
 // Begin starts a batch that was read at now. partial says that more input follows it.
 func (r *Router) Begin(h *History, now time.Duration, partial bool) {

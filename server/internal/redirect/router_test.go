@@ -129,6 +129,13 @@ func TestRules(t *testing.T) {
 			w.want(0, slotOf(2, 1), Nudge, 3)
 			w.want(0, stray, Serve, -1)
 		},
+		"StackExchange.Redis is nudged at once for a lost primary, but only to a node that it has dialled again": func(w *world) {
+			w.conns[0].SetLibrary("SE.Redis")
+			w.down(3)
+			w.down(2)
+			w.want(0, slotOf(2, 0), Serve, -1)
+			w.want(lossWindow/2, slotOf(2, 1), Nudge, 3)
+		},
 		"GLIDE is nudged for each slot of a returned primary": func(w *world) {
 			w.conns[0].SetLibrary("GlideJS")
 			w.down(3)

@@ -251,6 +251,28 @@ func TestSubscriptionsAreKnownAtOnce(t *testing.T) {
 	})
 }
 
+func TestPipelinedSubscriptionsShareARoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const latency, channels = 10 * time.Millisecond, 100
+		w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, Latency: latency}).Settled()
+		c, commands := w.Servers[0].DialRESP3(w.Servers[0].ForwardAddr), "SUBSCRIBE 0"
+		for i := range channels - 1 {
+			commands += fmt.Sprint("; SUBSCRIBE ", i+1)
+		}
+		known := func() bool { return w.Nodes[2].PubSub().Clients(pubsub.Channel, strconv.Itoa(channels-1)) == 1 }
+		began := time.Now()
+		c.SendAll(commands + "; PUBLISH 0 x")
+		c.Next(`["subscribe" "0" :1]`)
+		if took := time.Since(began); !known() || took > 10*latency { // of virtual time
+			t.Errorf("the first reply took %v; the other nodes know all subscriptions: %v", took, known())
+		}
+		c.NextReplies(channels - 1)
+		if got := c.NextReplies(2); !strings.Contains(got, `["message" "0" "x"]`) {
+			t.Errorf("after the subscriptions: %s", got)
+		}
+	})
+}
+
 // Without a living replica, the map names another node as the primary. That node accepts the subscription, and must keep it.
 func TestShardChannelStaysAtFallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -76,6 +76,18 @@ func TestScatteredFailures(t *testing.T) {
 	})
 }
 
+// StackExchange.Redis would send a redirected WATCH or condition to another node by itself, and fail the commands of an EXEC that it resends.
+func TestTransactionOfStackExchangeIsNotRedirected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, names := newStubServer(t, view(5, 3)).DialAs("SE.Redis-aspnet-DC"), strings.NewReplacer("#", keyOf(1))
+		c.WantPipelined("OK; :0; OK; QUEUED; [:1]", names.Replace("WATCH #; EXISTS #; MULTI; INCR #; EXEC"))
+		got := c.Pipelined(names.Replace("DEL #; MULTI; INCR #; EXEC"))
+		if !strings.HasPrefix(got, "-MOVED") || !strings.Contains(got, "QUEUED; -EXECABORT") {
+			t.Errorf("behind a redirected command: %s", got)
+		}
+	})
+}
+
 func TestMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newStubServer(t, view(5, 3))

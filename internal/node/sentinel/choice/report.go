@@ -10,6 +10,10 @@ import (
 // Client identifies all programs at one IP address.
 type Client uint64
 
+// WithStandbys is the one Client of all programs that connect to the data port of every node, and ask each port for its role. They cannot go by
+// their addresses: behind NAT, two nodes could see different addresses, and disagree on the master.
+const WithStandbys Client = 1
+
 // ClientAt returns the client at an IP address.
 func ClientAt(ip [16]byte) Client {
 	h := fnv.New64a()
@@ -63,6 +67,10 @@ type Report struct {
 	Condition   Condition          `json:"condition"`
 	Reaches     []object.NodeID    `json:"reaches"` // the other Sentinels that the node can talk to
 	Pins        map[Client]Pin     `json:"pins"`    // of the clients that have recently used the node
+	// Standby says that the data port can take the role of a replica. It is false in release 0.7.
+	Standby bool `json:"standby"`
+	// Connections counts the connections of WithStandbys to the data port.
+	Connections int `json:"connections"`
 }
 
 // Supersedes reports whether r is later than another report of the same node, which may be nil.

@@ -61,12 +61,24 @@ func (v *View) Choose(c Client, held Pin) Pin {
 // Spread returns a pin that supersedes the latest pin of a client, and names the node that a new client at its address would get.
 func (v *View) Spread(c Client, latest Pin) Pin {
 	next := latest
-	for _, id := range v.candidates {
+	for _, id := range v.candidatesFor(c) {
 		if p := (Pin{Node: id, Moves: latest.Moves + 1}); p.supersedes(next, c) {
 			next = p
 		}
 	}
 	return next
+}
+
+// candidatesFor keeps WithStandbys to the nodes that most of its programs know. They never learn of a node that joins after their start.
+func (v *View) candidatesFor(c Client) []object.NodeID {
+	if c != WithStandbys {
+		return v.candidates
+	}
+	most := 0
+	for _, id := range v.candidates {
+		most = max(most, v.report(id).Connections)
+	}
+	return slices.DeleteFunc(slices.Clone(v.candidates), func(id object.NodeID) bool { return v.report(id).Connections < most })
 }
 
 // IsCandidate reports whether a node may be named.
@@ -106,6 +118,27 @@ func (v *View) Replicas() (all []Replica) {
 		if r.Replica != "" {
 			all = append(all, Replica{Node: r.Node, Usable: v.IsCandidate(r.ID)})
 		}
+	}
+	slices.SortFunc(all, func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
+// HasStandbys reports whether the data ports of all nodes can take the role of a replica.
+func (v *View) HasStandbys() bool {
+	return !slices.ContainsFunc(v.reports, func(r *Report) bool { return !r.Standby })
+}
+
+// Standbys is Replicas with the data ports of the nodes besides a master. If there is no other node, it returns Replicas.
+func (v *View) Standbys(master object.NodeID) (all []Replica) {
+	for _, r := range v.reports {
+		if r.ID != master {
+			standby := Replica{Node: r.Node, Usable: v.IsCandidate(r.ID)}
+			standby.Replica = r.Data
+			all = append(all, standby)
+		}
+	}
+	if all == nil {
+		return v.Replicas()
 	}
 	slices.SortFunc(all, func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) })
 	return all

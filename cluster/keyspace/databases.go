@@ -1,0 +1,58 @@
+package keyspace
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/engine/object"
+)
+
+// databasesWait is short, because clients ask for INFO when they connect, and each key has further replicas.
+const databasesWait = 500 * time.Millisecond
+
+// DatabasesAnywhere is Databases, but a database without keys at this node gets the counts of the node that has most of its keys.
+func (k *Keyspace) DatabasesAnywhere() [object.DBCount]Database {
+	own := k.Databases()
+	all := own
+	k.o.Asks.AskEach(k.otherReplicas(), ask.Databases, nil, databasesWait, func(answer []byte, err error) {
+		in := codec.NewReader(answer, ask.ErrMalformed)
+		for db := range all {
+			theirs := Database{Keys: int64(in.Uint64()), Expires: int64(in.Uint64())}
+			if err == nil && in.Err() == nil && own[db].Keys <= 0 && theirs.Keys > all[db].Keys {
+				all[db] = theirs
+			}
+		}
+	})
+	return all
+}
+
+// otherReplicas returns the live replicas of the partitions that this node lacks. It takes those of the node's datacenter if there are any.
+func (k *Keyspace) otherReplicas() []object.NodeID {
+	v, self := k.view(), ring.NodeID(k.o.ID)
+	wanted := make(map[ring.NodeID]bool)
+	for p := range ring.Partition(v.Partitions()) {
+		list := v.PreferenceList(p)
+		if slices.Contains(list, self) {
+			continue
+		}
+		near := func(id ring.NodeID) bool { return v.DC(id) == v.DC(self) }
+		anyNear := slices.ContainsFunc(list, near)
+		for _, id := range list {
+			wanted[id] = wanted[id] || !anyNear || near(id)
+		}
+	}
+	return slices.DeleteFunc(v.alive, func(id object.NodeID) bool { return !wanted[ring.NodeID(id)] })
+}
+
+func (k *Keyspace) answerDatabases(from object.NodeID, h wire.Header, _ []byte) {
+	var answer []byte
+	for _, db := range k.Databases() {
+		answer = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(answer, uint64(db.Keys)), uint64(db.Expires))
+	}
+	k.o.Asks.Reply(from, h, wire.StatusOK, answer)
+}
