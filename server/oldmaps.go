@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/internal/oldmap"
 	"github.com/rondokv/rondo/server/internal/redirect"
@@ -18,9 +19,13 @@ import (
 // ledgerWait is how long a command waits for the ledgers of the other primaries.
 const ledgerWait = time.Second
 
+// ledgerSources is how many ledgers a starting node copies. One could be of another starting node.
+const ledgerSources = 3
+
 // standInNode is a Node that can stand in for the primaries that a client's slot map lacks.
 type standInNode interface {
 	SlotMaps() *ask.Circular
+	AllHave(wire.FeatureLevel) bool
 	FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level cluster.Level) error
 }
 
@@ -56,10 +61,11 @@ func (m *oldMaps) share() {
 		return
 	}
 	if !m.copied {
-		source := others[rand.IntN(len(others))]
-		answer := m.node.SlotMaps().Ask([]object.NodeID{source}, oldmap.RequestCopy(), ledgerWait)[source]
-		m.ledger.Merge(answer)
-		m.copied = len(answer) > 0
+		rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+		for _, answer := range m.node.SlotMaps().Ask(others[:min(len(others), ledgerSources)], oldmap.RequestCopy(), ledgerWait) {
+			m.ledger.Merge(answer)
+			m.copied = m.copied || len(answer) > 0
+		}
 	}
 	if news := m.ledger.TakeNews(); news != nil {
 		m.node.SlotMaps().Ask(others, news, ledgerWait)
@@ -122,24 +128,22 @@ func (s *session) recordVisit() {
 	}
 }
 
-// strayEvery is how often a connection records its commands for the slots of one other primary.
-const strayEvery = time.Second
+// routeEvery is how often a connection records its commands for the slots of one primary.
+const routeEvery = time.Second
 
-// recordStray records a command on another primary's slot. The client's map may lack that primary.
-func (s *session) recordStray(h *redirect.History, slot object.Slot) {
-	primary, now := h.Map.Place(slot).Primary, time.Duration(s.exec.Since)
-	if primary == h.Map.SelfIndex {
+// recordRoute records whose slot the client has sent here. If that is another primary, the client's map may lack it.
+func (s *session) recordRoute(h *redirect.History, slot object.Slot) {
+	primary, now := h.Map.Members[h.Map.Place(slot).Primary].Node, time.Duration(s.exec.Since)
+	if last, ok := s.routes[primary]; ok && now-last < routeEvery {
 		return
 	}
-	node := h.Map.Members[primary].Node
-	if last, ok := s.strays[node]; ok && now-last < strayEvery {
-		return
+	if s.routes == nil {
+		s.routes = make(map[object.NodeID]time.Duration)
 	}
-	if s.strays == nil {
-		s.strays = make(map[object.NodeID]time.Duration)
+	s.routes[primary] = now
+	if m := s.srv.oldMaps; m.node != nil && m.node.AllHave(wire.FeatureLevel8) { // older nodes would reach another verdict
+		m.ledger.Route(s.host(), primary, now)
 	}
-	s.strays[node] = now
-	s.srv.oldMaps.ledger.Stray(s.host(), node, now, s.srv.node.NowMillis())
 }
 
 // recordListing records that the client's map has this node, because the client lists its keys.

@@ -97,6 +97,7 @@ func TestTrafficRevealsOldMap(t *testing.T) {
 		setOldMapKeys(w, "k")
 		old := []*servertest.Client{w.Servers[0].DialAs("jedis"), w.Servers[1].DialAs("jedis")}
 		old[0].Want("nil", "GET", w.TagAt(2))
+		old[1].Want("nil", "GET", w.TagAt(1))
 		wantAllKeys(t, old)
 		wantAllKeys(t, dialFirst(w, 3))
 		for _, c := range old {

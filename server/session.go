@@ -80,7 +80,7 @@ type session struct {
 	fetchedMap  uint64 // the version of the last slot map that this connection has asked for
 	ledgerEntry oldmap.Connection
 	visited     bool                            // the ledger has recorded the first command on keys
-	strays      map[object.NodeID]time.Duration // see recordStray
+	routes      map[object.NodeID]time.Duration // see recordRoute
 
 	id      int64
 	addr    string // of the client's side

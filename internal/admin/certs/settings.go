@@ -51,7 +51,7 @@ requirepass: %q
 `
 
 // userRules are the rights of a user that Create makes: all but the administration of the server.
-const userRules = "~* &* +@all -@admin"
+const userRules = "~* &* +@all -@admin +role" // some clients of Sentinel check their master with ROLE
 
 func nodeText(n Node, shared string) []byte {
 	return append(fmt.Appendf(nil, nodeSettings, n.listen(), n.Host), shared...)

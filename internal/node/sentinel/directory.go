@@ -45,6 +45,9 @@ type Asker interface {
 
 // Directory knows the node of each client, and exchanges reports with the other nodes. Any goroutine may use it.
 type Directory struct {
+	// HasStandbys reports whether all nodes can serve choice.WithStandbys. Set it before any port is served.
+	HasStandbys func() bool
+
 	asker   Asker
 	sending sync.WaitGroup
 
@@ -72,7 +75,7 @@ type peer struct {
 
 // NewDirectory returns the directory of a node that does not serve yet.
 func NewDirectory(self object.NodeID, inc object.Incarnation) *Directory {
-	own := &choice.Report{Node: choice.Node{ID: self}, Incarnation: inc, Standby: true}
+	own := &choice.Report{Node: choice.Node{ID: self}, Incarnation: inc}
 	return &Directory{own: own, view: choice.NewView(own, nil), peers: map[object.NodeID]*peer{}, pins: map[choice.Client]usedPin{}}
 }
 
@@ -115,7 +118,7 @@ func (d *Directory) update(self choice.Node, s Status) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.trackLocked(s.Members)
-	next := choice.Report{Node: self, Incarnation: d.own.Incarnation, Condition: s.Condition, Standby: true, Connections: s.connections}
+	next := choice.Report{Node: self, Incarnation: d.own.Incarnation, Condition: s.Condition, Connections: s.connections}
 	var others []*choice.Report
 	for _, m := range s.Members {
 		p := d.peers[m.ID]
@@ -226,13 +229,6 @@ func (d *Directory) assign(c choice.Client) *assignment {
 		a.replicas = d.view.Standbys(master.ID)
 	}
 	return a
-}
-
-// hasStandbys reports whether the nodes can serve choice.WithStandbys.
-func (d *Directory) hasStandbys() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.view.HasStandbys()
 }
 
 func (d *Directory) keepLocked(c choice.Client, pin choice.Pin) {

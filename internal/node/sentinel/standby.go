@@ -44,13 +44,15 @@ func (p *DataPort) MasterOf(c *conn.Conn, library string, probes bool) string {
 	if p.roles.all == nil {
 		p.roles.all = make(map[*conn.Conn]shownRole)
 	}
-	p.roles.all[c] = shownRole{master: master == ""}
+	if _, known := p.roles.all[c]; !known { // a later answer may be for the application, and not for its library
+		p.roles.all[c] = shownRole{master: master == ""}
+	}
 	return master
 }
 
 // otherMaster returns the address of the master of choice.WithStandbys; empty if this node has that role, and Own if it does not know.
 func (p *DataPort) otherMaster() string {
-	if !p.Directory.hasStandbys() {
+	if !p.Directory.HasStandbys() {
 		return ""
 	}
 	switch a := p.Directory.assign(choice.WithStandbys); {

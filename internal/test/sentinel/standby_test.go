@@ -33,6 +33,9 @@ func TestStackExchangeFailsOverToAKnownReplica(t *testing.T) {
 	t.Parallel()
 	nodes := harness.StartRing(t, 3, withSentinel()).Nodes
 	agreed(t, nodes)
+	for _, n := range nodes {
+		await(t, "the feature level", func() bool { return len(addresses(t, n, "REPLICAS")) == 2 })
+	}
 	old, standbys := addresses(t, nodes[0], "MASTER")[0], map[string]*harness.Conn{}
 	for _, addr := range addresses(t, nodes[0], "REPLICAS") {
 		standbys[addr], _ = probe(t, addr)

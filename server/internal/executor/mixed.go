@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/span"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route/order"
 	"github.com/rondokv/rondo/resp"
@@ -59,6 +60,17 @@ func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedSt
 	return s
 }
 
+// separateUnshareable separates the reads that a stage would have to lock, but cannot. It reports whether there are any.
+func separateUnshareable(x *Executor, requests []request, steps []order.Step) (found bool) {
+	for i := range requests {
+		if !steps[i].Write && !requests[i].shareable(x, order.OneSlot) && !order.Unlocked(steps, i) {
+			order.Separate(steps[i : i+1])
+			found = true
+		}
+	}
+	return found
+}
+
 // addRead adds an unlocked read to the survey.
 func (s *mixedStage) addRead(index int) {
 	reads := s.requests[index].op.Reads()
@@ -78,12 +90,6 @@ func (s *mixedStage) addRead(index int) {
 // run waits for the stage. Unless it is answered, run separates the steps that are at fault. REQUIRES: no step is pending.
 func (s *mixedStage) run() order.Outcome {
 	x := s.tx.x
-	for i := range s.requests {
-		if !order.Unlocked(s.steps, i) && !s.requests[i].shareable(x, order.OneSlot) {
-			order.Separate(s.steps[i : i+1])
-			return order.Divided
-		}
-	}
 	x.sequencer().nextCommand()
 	first := &s.requests[0]
 	refusal := x.admit(first.t, first.op, x.Locate(first.op.Reads().Keys).Slot, first.decision)
@@ -161,6 +167,7 @@ func (s *mixedStage) look(see func(*unlockedRead, *object.Input, *object.View)) 
 // Surveyor is a Node that takes surveys. See cluster.Node for the contract.
 type Surveyor interface {
 	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
+	AllHave(wire.FeatureLevel) bool
 }
 
 var _ Surveyor = (*cluster.Node)(nil)
@@ -193,7 +200,7 @@ func (m *mixer) keyOf(x *Executor, r *request) uint64 {
 		return 0
 	case x.shared.opt.Events.Classes()&command.EventMiss != 0: // both the transaction and Complete would publish a miss
 		return 0
-	case !r.t.write && (!surveyable(r.t.Command.Facts.Name) || len(r.op.Reads().Elements) > maxSurveyedElements):
+	case !r.t.write && !m.surveyable(r):
 		return 0
 	}
 	keys := r.op.Reads().Keys
@@ -207,11 +214,12 @@ func (m *mixer) keyOf(x *Executor, r *request) uint64 {
 const maxSurveyedElements = 32
 
 // surveyable reports whether a command needs only the time, its key's row, and elements by name or all elements. A survey gives it no more.
-func surveyable(name string) bool {
-	switch name {
-	case "get", "strlen", "exists", "type", "ttl", "pttl",
-		"hget", "hmget", "hexists", "hstrlen", "hgetall", "sismember", "smismember", "smembers", "zscore", "zmscore":
+func (m *mixer) surveyable(r *request) bool {
+	switch r.t.Command.Facts.Name {
+	case "get", "strlen", "exists", "type", "ttl", "pttl":
 		return true
+	case "hget", "hmget", "hexists", "hstrlen", "hgetall", "sismember", "smismember", "smembers", "zscore", "zmscore":
+		return len(r.op.Reads().Elements) <= maxSurveyedElements && m.node.AllHave(wire.FeatureLevel8) // older replicas send elements of any size
 	}
 	return false
 }

@@ -124,7 +124,7 @@ func (q sequencer) describe(r *request) order.Step {
 	if c := (class{levels, r.t.DB}); c != q.class {
 		q.class, q.classes = c, q.classes+1
 	}
-	if !write || r.shareable(x, s.Reach) { // a mixed stage checks the reads that it locks
+	if !write || r.shareable(x, s.Reach) { // for a read, see separateUnshareable
 		transaction := route.Operation{Write: true, Level: levels.Write, Compound: true}
 		s.Class, s.MaySpan = q.classes, x.choose(&transaction, r.at.Slot).Path == route.Register
 	}
@@ -201,6 +201,9 @@ func (q sequencer) runShared(requests []request) int {
 // runMixed runs a mixed stage, and returns its length. If it returns 0, nothing was stored, and it has changed the steps so that they form
 // other stages.
 func (q sequencer) runMixed(requests []request, steps []order.Step) int {
+	if separateUnshareable(q.x, requests, steps) {
+		return 0
+	}
 	mixer := &q.x.shared.mixer
 	runs := mixer.tries() && q.await(new(transactionStep())) == ""
 	if !runs {

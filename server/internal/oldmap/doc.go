@@ -9,6 +9,6 @@
 //	records   2 | (local u8 | primaries list | uvarint bytes | (uvarint len | address | fetched u64)*)*
 //	list      uvarint n | n * node u64
 //
-// Times are ms since the Unix epoch, and 0 means never. A negated time in place of omitted is that of a bypassed node, which
-// release 0.7 ignores. The package reads no clock and sends nothing.
+// Times are ms since the Unix epoch, and 0 means never. A node with an omitted of 0 is a primary whose slots the client has sent.
+// The package reads no clock and sends nothing.
 package oldmap

@@ -1,7 +1,6 @@
 package oldmap
 
 import (
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -34,13 +33,7 @@ type host struct {
 	// common are the primaries that were in every map, by handout.local. The slices are never changed.
 	common map[bool][]object.NodeID
 	listed listing
-	strays map[object.NodeID]stray // by the primary of the command's slot
-}
-
-// stray is a host's latest command for the slot of another primary.
-type stray struct {
-	at     time.Duration
-	millis int64
+	routes map[object.NodeID]time.Duration // when it last sent this node a slot of each primary
 }
 
 // listing is a host's first KEYS or SCAN under one version of the map.
@@ -70,17 +63,6 @@ func (h *host) lacked(t *topology.Topology, local bool) (nodes []object.NodeID) 
 		}
 	}
 	return nodes
-}
-
-// bypassed returns report.bypassed. Recent commands outweigh any map, because that may be the map of another client.
-func (h *host) bypassed(now time.Duration) (all []omission) {
-	for node, s := range h.strays {
-		if now-s.at < grace {
-			s.millis = math.MaxInt64
-		}
-		all = append(all, omission{node, s.millis})
-	}
-	return all
 }
 
 // Ledger records the slot maps that clients have fetched, and how they have used one node.
@@ -134,15 +116,15 @@ func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) {
 	client.latest = next
 }
 
-// Stray records that a client has sent this node a command for the slot of another primary. now is on the clock of Answer.
-func (l *Ledger) Stray(address string, primary object.NodeID, now time.Duration, nowMillis int64) {
+// Route records that a client has sent this node a command for a primary's slot. now is on the clock of Answer.
+func (l *Ledger) Route(address string, primary object.NodeID, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	client := l.hostLocked(address)
-	if client.strays == nil {
-		client.strays = make(map[object.NodeID]stray)
+	if client.routes == nil {
+		client.routes = make(map[object.NodeID]time.Duration)
 	}
-	client.strays[primary] = stray{now, nowMillis}
+	client.routes[primary] = now
 }
 
 // Visit records that a client has come to this node. That shows nothing about its map unless the node is a primary.
@@ -206,7 +188,11 @@ func (l *Ledger) report(q Question, h *redirect.History, now time.Duration) repo
 		if client.latest.local == q.Local {
 			r.fetched, r.primaries = client.latest.at, client.latest.primaries
 		}
-		r.bypassed = client.bypassed(now)
+		for node, at := range client.routes {
+			if now-at < grace {
+				r.routed = append(r.routed, node)
+			}
+		}
 	}
 	for i, m := range h.Map.Members {
 		if len(m.Slots) > 0 && !h.PromotedWithin(i, grace, now) { // a member without slots may be a primary for the asking node already

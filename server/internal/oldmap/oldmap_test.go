@@ -81,14 +81,14 @@ func TestStrayCommandsShowAnOldMap(t *testing.T) {
 	const current, old = "missing [] unseen [] stand-ins [1 2 3]", "missing [3] unseen [] stand-ins [1 2]"
 	c := &trio{t: t}
 	c.down()
-	for _, host := range []string{"idle", "shared"} {
-		c.ledgers[1].Stray(host, 3, c.now, c.tick())
+	for _, host := range []string{"plain", "shared"} {
+		c.ledgers[1].Route(host, 3, c.now)
 	}
+	c.ledgers[2].Route("shared", 2, c.now)
 	c.fetch("shared", 2)
 	c.want("shared", old)
-	c.want("other", current)
+	c.want("plain", current)
 	c.now += grace
-	c.want("idle", old)
 	c.want("shared", current)
 }
 

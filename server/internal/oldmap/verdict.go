@@ -41,6 +41,23 @@ func (c Caution) doubts(node object.NodeID, reports map[object.NodeID]report) bo
 	return lacked && (olderConnection || c == Forever)
 }
 
+// bypassed returns the primaries whose slots a cluster client sends to other nodes. A client that uses only one node has no map at all.
+func bypassed(reports map[object.NodeID]report) (primaries []object.NodeID) {
+	used := 0
+	for receiver, r := range reports {
+		used += min(len(r.routed), 1)
+		for _, node := range r.routed {
+			if node != receiver {
+				primaries = append(primaries, node)
+			}
+		}
+	}
+	if used < 2 {
+		return nil
+	}
+	return primaries
+}
+
 // Judge returns the verdict from the answers of the primaries, which are in ascending order.
 func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte, c Caution) (v Verdict) {
 	var newest report
@@ -55,19 +72,19 @@ func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte, c Cautio
 			omitted[o.node] = max(omitted[o.node], o.at)
 		}
 	}
-	const longAgo = 1 // if all primaries are missing, a bypassed one is the best stand-in: its slots may only have moved
-	for _, r := range reports {
-		for _, o := range r.bypassed {
-			if o.at >= newest.fetched {
-				omitted[o.node] = max(omitted[o.node], longAgo)
-			}
-		}
+	// If all primaries are missing, the weakest evidence gives way. The slots of a bypassed primary may only have moved.
+	const weakest, weak = 1, 2
+	for _, node := range bypassed(reports) {
+		omitted[node] = max(omitted[node], weakest)
 	}
 	for _, node := range primaries {
+		if c.doubts(node, reports) {
+			omitted[node] = max(omitted[node], weak)
+		}
 		if reports[node].visited < newest.fetched && !slices.Contains(newest.primaries, node) {
 			v.Unseen, omitted[node] = append(v.Unseen, node), math.MaxInt64
 		}
-		if omitted[node] != 0 || c.doubts(node, reports) {
+		if omitted[node] != 0 {
 			v.Missing = append(v.Missing, node)
 		} else {
 			v.StandIns = append(v.StandIns, node)

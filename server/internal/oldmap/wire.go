@@ -40,7 +40,7 @@ type report struct {
 	promoted  []object.NodeID // after the version of the host's oldest Connection
 	listed    bool            // the host has listed the node's keys under the present map, at least grace ago
 	omissions []omission
-	bypassed  []omission // when the host last sent the node a command for the slot of each other primary
+	routed    []object.NodeID // the primaries whose slots the host has lately sent to the node
 }
 
 // omission says when any client last got a map without a node that is now a new primary.
@@ -61,8 +61,8 @@ func (r report) encode() []byte {
 	for _, o := range r.omissions {
 		b = put(put(b, uint64(o.node)), uint64(o.at))
 	}
-	for _, o := range r.bypassed {
-		b = put(put(b, uint64(o.node)), uint64(-o.at))
+	for _, node := range r.routed {
+		b = put(put(b, uint64(node)), 0)
 	}
 	return b
 }
@@ -75,8 +75,8 @@ func decodeReport(b []byte) report {
 		*nodes = readNodes(&in)
 	}
 	for in.Err() == nil && in.Len() > 0 {
-		if node, at := object.NodeID(in.Uint64()), int64(in.Uint64()); at < 0 {
-			r.bypassed = append(r.bypassed, omission{node, -at})
+		if node, at := object.NodeID(in.Uint64()), int64(in.Uint64()); at == 0 {
+			r.routed = append(r.routed, node)
 		} else {
 			r.omissions = append(r.omissions, omission{node, at})
 		}

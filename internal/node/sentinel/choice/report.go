@@ -67,8 +67,6 @@ type Report struct {
 	Condition   Condition          `json:"condition"`
 	Reaches     []object.NodeID    `json:"reaches"` // the other Sentinels that the node can talk to
 	Pins        map[Client]Pin     `json:"pins"`    // of the clients that have recently used the node
-	// Standby says that the data port can take the role of a replica. It is false in release 0.7.
-	Standby bool `json:"standby"`
 	// Connections counts the connections of WithStandbys to the data port.
 	Connections int `json:"connections"`
 }

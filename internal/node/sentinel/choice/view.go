@@ -123,11 +123,6 @@ func (v *View) Replicas() (all []Replica) {
 	return all
 }
 
-// HasStandbys reports whether the data ports of all nodes can take the role of a replica.
-func (v *View) HasStandbys() bool {
-	return !slices.ContainsFunc(v.reports, func(r *Report) bool { return !r.Standby })
-}
-
 // Standbys is Replicas with the data ports of the nodes besides a master. If there is no other node, it returns Replicas.
 func (v *View) Standbys(master object.NodeID) (all []Replica) {
 	for _, r := range v.reports {
