@@ -109,6 +109,9 @@ func (s *session) run(args [][]byte) {
 	if s.reply == replySkip {
 		s.reply = replySkipping
 	}
+	if s.afterSentinel {
+		s.detectProbe(args)
+	}
 	e, bad := s.resolve(args)
 	switch {
 	case bad != "":
@@ -221,9 +224,7 @@ func (s *session) notFound(args [][]byte) resp.Error {
 		s.srv.log.Warn("possible attack: HTTP on a client port; the connection is closed", "client", s.addr)
 		s.out.abort()
 	}
-	if resp.EqualFold(args[0], "sentinel") {
-		s.probed()
-	}
+	s.afterSentinel = resp.EqualFold(args[0], "sentinel")
 	for _, e := range s.srv.table.refused {
 		switch {
 		case !resp.EqualFold(args[0], e.name):

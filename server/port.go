@@ -72,7 +72,7 @@ type ReplicaListener interface {
 type StandbyListener interface {
 	TrackedListener
 	// MasterOf returns the host:port that a client knows as the master; empty if that is this port. It is called whenever the client is
-	// shown the role, with the name of its library, and with whether it has asked if the port is a Sentinel. Any goroutine may call it.
+	// shown the role, with the name of its library, and with whether it tries out what kind of server it has. Any goroutine may call it.
 	MasterOf(client *conn.Conn, library string, probes bool) string
 }
 

@@ -20,9 +20,13 @@ func (s *session) turn() {
 	}
 }
 
-// probed is for a client that asks whether the node is a Sentinel. Such a client tries out what kind of server it has, and needs no cluster.
-// So a standalone node serves it like the forwarding port from then on, unless the client could want the replica in the slot map.
-func (s *session) probed() {
+// detectProbe takes the command after SENTINEL. A client that goes on with INFO replication tries out what kind of server it has, and needs no
+// cluster. So a standalone node serves it like the forwarding port from then on, unless the client could want the replica in the slot map.
+func (s *session) detectProbe(args [][]byte) {
+	s.afterSentinel = false
+	if len(args) != 2 || !resp.EqualFold(args[0], "info") || !resp.EqualFold(args[1], "replication") {
+		return
+	}
 	s.probes = true
 	if s.exec.Topology.Standalone() && s.srv.opt.ClusterReplica == nil {
 		s.port = plainMode

@@ -56,16 +56,17 @@ type session struct {
 	conn *conn.Conn
 
 	// The fields that commands change. Only the connection's goroutine uses them.
-	feed     *monitor.Feed // of MONITOR
-	mode     mode
-	port     mode // of the listener, but see probed
-	role     role // of the listener
-	db       uint8
-	reply    replyMode
-	readOnly bool // the client has sent READONLY
-	plain    bool // the client has selected another database than 0, which no cluster client does
-	tracked  bool // the listener is Options.Tracked or Options.Replica
-	login    acl.Login
+	feed          *monitor.Feed // of MONITOR
+	mode          mode
+	port          mode // of the listener, but see detectProbe
+	role          role // of the listener
+	db            uint8
+	reply         replyMode
+	readOnly      bool // the client has sent READONLY
+	plain         bool // the client has selected another database than 0, which no cluster client does
+	tracked       bool // the listener is Options.Tracked or Options.Replica
+	afterSentinel bool // the last command was SENTINEL
+	login         acl.Login
 
 	batch   batch
 	out     replyWriter
@@ -90,7 +91,7 @@ type session struct {
 
 	shown   net.Listener    // as in clientPort
 	standby StandbyListener // the listener, or nil
-	probes  bool            // see probed
+	probes  bool            // see detectProbe
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
 	attrs         clientAttrs
