@@ -15,6 +15,7 @@ type Metrics struct {
 
 	BlockCacheHits, BlockCacheMisses, BlockCacheBytes int64
 	TableIndexBytes                                   int64 // filters and indexes that are held for reads by key
+	LackingFilterBytes                                int64 // filters that did not fit beside them
 
 	Applies, BytesIn int64 // batches and their bytes
 	DiskReads        int64 // Gets that the row cache could not answer
@@ -63,7 +64,8 @@ func (s *Store) Metrics() Metrics {
 		Applies: s.stats.applies.Load(), BytesIn: s.stats.bytesIn.Load(), DiskReads: s.stats.diskReads.Load(),
 		Warmed: s.stats.warmed.Load(), LockedMisses: s.points.Misses() + s.stats.scanMisses.Load(),
 		WriteBufferBytes: s.buffer.Memory(), TableIndexBytes: s.points.Bytes(), KeyReadBytes: s.points.FetchedBytes(),
-		MemTableBytes: int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
+		LackingFilterBytes: s.points.LackingBytes(),
+		MemTableBytes:      int64(p.MemTable.Size), L0Sublevels: int64(p.Levels[0].Sublevels),
 		Compactions: p.Compact.Count, Flushes: p.Flush.Count, CompactionDebtBytes: int64(p.Compact.EstimatedDebt),
 		ReadAmp:  int64(p.ReadAmp()),
 		WALFiles: p.WAL.Files, WALBytes: int64(p.WAL.Size), WALBytesWritten: s.fs.Age().Bytes,

@@ -310,15 +310,19 @@ type pointReads struct {
 // lookupFiles returns how many of the open tables belong to package lookup. The others are Pebble's.
 func lookupFiles(openTables int) int { return openTables / 2 }
 
-// open takes its memory from the block cache, and leaves a quarter of that to scans. It reads no table. New tables of data rows and heads are loaded at once,
+// open takes its memory from the block cache and MoreIndexBytes in proportion, and leaves a quarter of the cache to scans.
+// It reads no table. New tables of data rows and heads are loaded at once,
 // while the page cache has them, and all others at their first read.
 func (p *pointReads) open(ts *layout.Tables, blocks *pebble.Cache, o Options) {
 	reading := ts.Options.Clone()
 	reading.EnsureDefaults()
+	ofBlocks := o.BlockCacheBytes * 3 / 4
+	blocksShare := float64(ofBlocks) / float64(max(ofBlocks+o.MoreIndexBytes, 1))
 	p.Tables = lookup.New(lookup.Options{
 		FS: ts.FS, Dir: ts.Dir, Reader: reading.MakeReaderOptions(), List: ts.Levels, Flushes: &p.flushes, SlowReads: ts.Tier != nil,
-		MaxBytes: o.BlockCacheBytes * 3 / 4, MaxFiles: lookupFiles(o.MaxOpenFiles), Reserve: blocks.Reserve,
-		Demand: func() { poke(p.changed) },
+		MaxBytes: ofBlocks + o.MoreIndexBytes, MaxFiles: lookupFiles(o.MaxOpenFiles),
+		Reserve: func(bytes int) func() { return blocks.Reserve(int(float64(bytes) * blocksShare)) },
+		Demand:  func() { poke(p.changed) },
 		Eager: func(first []byte) bool {
 			_, head := object.CutHeadKey(first)
 			return head || len(first) > 0 && first[0] == object.SpaceData

@@ -23,6 +23,6 @@
 //
 // Pebble serves scans, lists, streams, long rows, tables that are not loaded yet, and blocks that are damaged or above 64 KiB.
 //
-// Once a quarter of the memory for indexes and filters is used, bottom-level tables load no filter, so an absent key costs a read. From
-// three quarters on they load only an outline of their index, so a row costs two reads.
+// Once 70 % of the memory for indexes and filters is used, bottom-level tables load no filter, so an absent key costs a read. From
+// 85 % on they load only an outline of their index, so a row costs two reads.
 package lookup

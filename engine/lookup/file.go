@@ -32,6 +32,7 @@ type file struct {
 
 	filter       []byte // in filterMemory; nil: none is loaded
 	filterMemory []uint64
+	lacking      int64               // the bytes of a filter that did not fit
 	otherPolicy  pebble.FilterPolicy // reads the filter; nil if that is a Filter
 	separators   keyList             // for each block, a key that is not below its rows, and is below the next block's keys unless the two share one
 	offsets      []uint32            // of each block, and of the end of the last one
@@ -90,6 +91,9 @@ func (t *file) load(o sstable.ReaderOptions, filterFits func(bytes int64) bool) 
 		err = t.loadFilter(layout, o.Filters)
 	} else if t.movable != nil {
 		err = t.pageFilter(layout)
+	}
+	if len(layout.Filter) > 0 && t.filter == nil {
+		t.lacking = int64(layout.Filter[0].Length)
 	}
 	return errors.Join(err, t.loadIndex(layout), t.loadDeletions())
 }

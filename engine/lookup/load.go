@@ -12,15 +12,15 @@ type allowance struct {
 	files                  float64 // of MaxFiles
 }
 
-// allowanceOf favours newer tables, which far more reads pass. At the bottom of the tree a filter helps only with absent keys.
+// allowanceOf favours newer tables, which far more reads pass. At the bottom of the tree a filter helps only with absent and new keys.
 func (v *view) allowanceOf(run int) allowance {
 	switch {
 	case run == len(v.runs)-1:
-		return allowance{filter: 0.25, index: 0.75, outline: 0.97, files: 0.875}
+		return allowance{filter: 0.7, index: 0.85, outline: 0.97, files: 0.875}
 	case run >= len(v.runs)-len(v.lower):
-		return allowance{filter: 0.88, index: 0.8, outline: 1, files: 1}
+		return allowance{filter: 0.92, index: 0.9, outline: 1, files: 1}
 	}
-	return allowance{filter: 0.94, index: 0.9, outline: 1, files: 1}
+	return allowance{filter: 0.96, index: 0.94, outline: 1, files: 1}
 }
 
 // Load brings the wanted tables of the view into memory as far as the limits allow, the newest first. It calls yield before each table, and stops
@@ -100,5 +100,6 @@ func (t *Tables) load(e *entry, a allowance) {
 	}
 	t.releases[e] = t.opts.Reserve(int(e.needs))
 	t.bytes.Add(e.needs)
+	t.lacking.Add(f.lacking)
 	e.loaded.Store(f)
 }

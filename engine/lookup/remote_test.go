@@ -52,7 +52,7 @@ func TestSlowReadHoldsOnlyItsFiles(t *testing.T) {
 }
 
 func TestDamagedFilterPageHidesNoKey(t *testing.T) {
-	tr, fs := newRemoteTree(t, 400)
+	tr, fs := newRemoteTree(t, 260)
 	paged, probes := tr.view.Load().runs[0][0].loaded.Load().paged, 0
 	fs.onRead = func(p []byte, offset int64) {
 		if offset == paged.offset {

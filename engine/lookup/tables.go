@@ -43,6 +43,7 @@ type Tables struct {
 	probes  atomic.Int64 // see maxProbes
 	readers sync.Pool    // of *blockReader
 	bytes   atomic.Int64 // changed under mu
+	lacking atomic.Int64 // likewise; see LackingBytes
 	warmed  memo
 
 	mu       sync.Mutex
@@ -143,6 +144,7 @@ func (t *Tables) replaceLocked(v *view, entries map[uint64]*entry) {
 		if entries[e.number] != e {
 			f := e.loaded.Load()
 			t.bytes.Add(-f.size())
+			t.lacking.Add(-f.lacking)
 			f.close()
 			release()
 			delete(t.releases, e)
@@ -159,6 +161,9 @@ func (t *Tables) Len() int {
 
 // Bytes returns the memory that the loaded tables take.
 func (t *Tables) Bytes() int64 { return t.bytes.Load() }
+
+// LackingBytes returns the size of the filters that the loaded tables do without.
+func (t *Tables) LackingBytes() int64 { return t.lacking.Load() }
 
 // Close closes all files. Find answers Unknown from then on.
 func (t *Tables) Close() {

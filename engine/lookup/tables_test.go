@@ -342,6 +342,20 @@ func TestBottomDoesWithoutFilters(t *testing.T) {
 	}
 }
 
+func TestFiltersFitOrAreCounted(t *testing.T) {
+	filled := func(maxBytes int64) *tree {
+		tr := newTree(t, maxBytes, 1000)
+		tr.fill(10_000)
+		tr.compactAll()
+		tr.sync()
+		return tr
+	}
+	need := filled(1 << 30).Bytes()
+	if enough, scarce := filled(need*3/2).LackingBytes(), filled(need/2).LackingBytes(); enough != 0 || scarce == 0 {
+		t.Errorf("filters of %d bytes are lacking with enough memory, and %d with too little", enough, scarce)
+	}
+}
+
 func TestLargeAndDamagedBlocksAreLeftToPebble(t *testing.T) {
 	const keys = 100
 	tr := newTree(t, 1<<30, 1000)

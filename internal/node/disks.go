@@ -143,9 +143,10 @@ func (d *disks) anyFull() bool { return d.Disk.Full() || d.gossip != nil && d.go
 
 // shortageWatch warns when the file limit or the memory is too low for the data. It warns again whenever the need has doubled.
 type shortageWatch struct {
-	sizes   sizing.Sizes
-	log     *slog.Logger
-	metrics func() engine.Metrics
+	sizes          sizing.Sizes
+	log            *slog.Logger
+	metrics        func() engine.Metrics
+	moreIndexBytes int64 // see engine.Options
 
 	warned  sizing.Shortage
 	cancel  context.CancelFunc
@@ -166,7 +167,9 @@ func (w *shortageWatch) start(ctx context.Context) {
 
 func (w *shortageWatch) check() {
 	m := w.metrics()
-	better := w.sizes.Shortage(sizing.Data{Tables: m.Tables, TableBytes: m.TableBytes, IndexBytes: m.TableIndexBytes})
+	better := w.sizes.Shortage(sizing.Data{
+		Tables: m.Tables, TableBytes: m.TableBytes, IndexBytes: m.TableIndexBytes, LackingBytes: m.LackingFilterBytes, MoreIndexBytes: w.moreIndexBytes,
+	})
 	if better.FileLimit > 2*w.warned.FileLimit {
 		w.warned.FileLimit = better.FileLimit
 		w.log.Warn("the limit of open files is too low for the data, which slows reads: raise it (ulimit -n) or lower maxclients, and restart",

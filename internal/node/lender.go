@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -23,7 +24,8 @@ type loan interface {
 // Lender lends the unused part of memory.limit to the row cache. The limit is divided for the worst case of each part, and few loads need all parts
 // at once. A nil Lender lends nothing.
 type Lender struct {
-	most     int64 // by which cache.rows was reduced
+	most     int64 // by which the row cache is smaller than cache.rows
+	indexes  indexMemory
 	step     int64
 	ceiling  int64        // resident bytes above which memory is taken back
 	resident func() int64 // 0: unknown
@@ -41,6 +43,14 @@ const pauseTicks = int(10 * time.Second / lendEvery)
 func newLender(limit, most int64, resident func() int64, changed func()) *Lender {
 	step := min(max(limit/limitSteps>>21<<21, 2<<20), 32<<20) // in huge pages
 	return &Lender{most: most, step: step, ceiling: sizing.Usable(limit) - 2*limit/limitSteps, resident: resident, changed: changed}
+}
+
+// configure sets the options of a store that depend on the loan.
+func (l *Lender) configure(o *engine.Options) {
+	o.Lend = l.lend
+	if l != nil {
+		o.MoreIndexBytes, o.LentRowBytes = l.indexes.bytes, l.indexes.ofRows
+	}
 }
 
 // lend is engine.Options.Lend.

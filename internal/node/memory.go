@@ -23,9 +23,7 @@ type autoCaches struct{ rows, blocks bool }
 
 // fitCaches shrinks the caches if they and the memtables would exceed their share of memory.limit. A cache that the user has sized shrinks last.
 func fitCaches(cfg conf.Config, sizes sizing.Sizes, auto autoCaches) (fitted conf.Config, changed bool) {
-	room := sizes.StoreBytes - engine.WriteMemory(sizes.MemtableBytes)
-	room -= min(sizes.Tier.MemoryBytes, room/2) // the runtime gets this memory. Under a small limit, its own share has to hold the rest
-	want := cfg.CacheRows + cfg.CacheBlocks
+	room, want := cacheRoom(sizes), cfg.CacheRows+cfg.CacheBlocks
 	if cfg.MemoryLimit <= 0 || want <= room {
 		return cfg, false
 	}
@@ -39,6 +37,24 @@ func fitCaches(cfg conf.Config, sizes sizing.Sizes, auto autoCaches) (fitted con
 		cfg.CacheRows, cfg.CacheBlocks = fitSizedCache(cfg.CacheRows, cfg.CacheBlocks, room)
 	}
 	return cfg, true
+}
+
+// cacheRoom returns the part of memory.limit for both caches.
+func cacheRoom(sizes sizing.Sizes) int64 {
+	room := sizes.StoreBytes - engine.WriteMemory(sizes.MemtableBytes)
+	return room - min(sizes.Tier.MemoryBytes, room/2) // the runtime gets this memory. Under a small limit, its own share has to hold the rest
+}
+
+// indexMemory is the memory for filters and indexes beyond their share of cache.blocks.
+type indexMemory struct {
+	bytes  int64
+	ofRows int64 // the part that the row cache only borrows, so that growing filters push rows out
+}
+
+// indexMemoryOf takes three quarters of a fitted cache.rows, and first the room that neither cache uses.
+func indexMemoryOf(cfg conf.Config, room int64) indexMemory {
+	bytes, spare := cfg.CacheRows*3/4, max(room-cfg.CacheRows-cfg.CacheBlocks, 0)
+	return indexMemory{bytes: bytes, ofRows: max(bytes-spare, 0)}
 }
 
 // fitSizedCache gives a cache the size that it wants, but leaves up to an eighth of the room to the other cache.
@@ -133,7 +149,12 @@ func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger)
 			"cache.rows", conf.FormatSize(fitted.CacheRows), "instead_of", conf.FormatSize(cfg.CacheRows),
 			"cache.blocks", conf.FormatSize(fitted.CacheBlocks), "instead_of", conf.FormatSize(cfg.CacheBlocks))
 	}
-	lender := newLender(cfg.MemoryLimit, cfg.CacheRows-fitted.CacheRows, usage.Resident, newRuntimeLimit(fitted).adjust)
+	var indexes indexMemory
+	if auto.rows && auto.blocks && usage.Resident() > 0 { // without that figure, nothing is lent
+		indexes = indexMemoryOf(fitted, cacheRoom(sizesOf(cfg)))
+	}
+	lender := newLender(cfg.MemoryLimit, cfg.CacheRows-fitted.CacheRows+indexes.ofRows, usage.Resident, newRuntimeLimit(fitted).adjust)
+	lender.indexes = indexes
 	afterCollections(lender.collected)
 	reserveHeap(cfg.MemoryLimit)
 	if !hasVariable(env, "GOGC") {

@@ -34,6 +34,14 @@ func TestFitCaches(t *testing.T) {
 	}
 }
 
+func TestIndexesTakeSpareMemoryBeforeRows(t *testing.T) {
+	for room, ofRows := range map[int64]int64{200: 75, 250: 25, 1000: 0} {
+		if got := indexMemoryOf(conf.Config{CacheRows: 100, CacheBlocks: 100}, room); got != (indexMemory{bytes: 75, ofRows: ofRows}) {
+			t.Errorf("a room of %d: %+v", room, got)
+		}
+	}
+}
+
 func TestSizedCacheShrinksLast(t *testing.T) {
 	for size, want := range map[int64][2]int64{100: {100, 404}, 400: {400, 104}, 4000: {441, 63}} {
 		got, _ := fitOnTwoCores(conf.Config{MemoryLimit: 1024 * mib, CacheRows: 3000 * mib, CacheBlocks: size * mib}, autoCaches{rows: true})

@@ -113,6 +113,8 @@ func LeastRuntime(limit int64) int64 { return max(limit/4, 48*mb) }
 type Data struct {
 	Tables, TableBytes int64
 	IndexBytes         int64 // of the filters and indexes that are loaded
+	LackingBytes       int64 // of the filters that did not fit
+	MoreIndexBytes     int64 // that filters and indexes may take beyond their share of the block cache
 }
 
 // Shortage has a better value for each limit that is too low, and 0 for the other limits. The values let the data double.
@@ -129,8 +131,8 @@ func (s Sizes) Shortage(d Data) (better Shortage) {
 	if open := d.Tables * 16 / 7; open > int64(s.OpenTables) && s.OpenTables < s.mostTables {
 		better.FileLimit = int64(mostStoreFiles+s.connections+s.Tier.Files) + 2*open*4/3
 	}
-	// A little above half of the cache, tables begin to load only an outline of their index.
-	if cache := 2 * max(d.IndexBytes, d.TableBytes/indexShare); cache > s.CacheBlocks {
+	// A little above half of the cache, tables begin to do without their filters.
+	if cache := 2 * max(d.IndexBytes+d.LackingBytes, d.TableBytes/indexShare); d.LackingBytes > 0 || cache > s.CacheBlocks+d.MoreIndexBytes*4/3 {
 		better.CacheBlocks = share(2*cache+mb, mb, 64*tb)
 	}
 	return better

@@ -117,6 +117,18 @@ func TestAdviceEndsTheShortage(t *testing.T) {
 	}
 }
 
+func TestLackingFiltersAreAShortage(t *testing.T) {
+	s := For(Machine{Cores: 2, MemoryBytes: 8 * gb, Files: 100_000}, automatic())
+	fitting := Data{IndexBytes: s.CacheBlocks * 3 / 4, MoreIndexBytes: s.CacheRows * 3 / 4}
+	if got := s.Shortage(fitting); got != (Shortage{}) {
+		t.Errorf("filters that fit need %+v", got)
+	}
+	fitting.LackingBytes = 1
+	if got := s.Shortage(fitting); got.CacheBlocks < 4*fitting.IndexBytes {
+		t.Errorf("filters that do not fit need %+v", got)
+	}
+}
+
 func TestKeptFiles(t *testing.T) {
 	for _, c := range []struct{ limit, store int }{
 		{40, 30}, {128, 96}, {256, 104}, {1024, 256}, {4096, 1024}, {65536, 1100}, {1 << 30, 1100},
