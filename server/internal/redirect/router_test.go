@@ -135,6 +135,7 @@ func TestRules(t *testing.T) {
 			w.down(2)
 			w.want(0, slotOf(2, 0), Serve, -1)
 			w.want(lossWindow/2, slotOf(2, 1), Nudge, 3)
+			w.want(0, slotOf(2, 0), Nudge, 3)
 		},
 		"GLIDE is nudged for each slot of a returned primary": func(w *world) {
 			w.conns[0].SetLibrary("GlideJS")
