@@ -2,6 +2,7 @@ package member
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -47,8 +48,8 @@ func (c *State) resolveOwn(ctx context.Context, addr, last string, at Here) (str
 
 // checkVacant fails if a node answers at the gossip address that this node is about to announce. A cloned machine would otherwise speak
 // in the original's name, and gossip could not tell the two apart. REQUIRES: this node's gossip port is not bound yet.
-func checkVacant(ctx context.Context, addr string) error {
-	conn, err := dial.Within(ctx, addr, vacantAfter)
+func checkVacant(ctx context.Context, network gossip.Network, addr string) error {
+	conn, err := cmp.Or(network, gossip.Network(gossip.Sockets{})).Dial(ctx, addr, vacantAfter)
 	if err != nil {
 		return nil
 	}

@@ -40,7 +40,7 @@ func TestAddressOfARunningNodeIsNotVacant(t *testing.T) {
 	g := startGossip(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	poll(ctx, func() bool { return checkVacant(ctx, g.Address()) != nil }) // a slow machine may miss the answer
+	poll(ctx, func() bool { return checkVacant(ctx, nil, g.Address()) != nil }) // a slow machine may miss the answer
 	if ctx.Err() != nil {
 		t.Fatal("the node is not noticed")
 	}
@@ -49,7 +49,7 @@ func TestAddressOfARunningNodeIsNotVacant(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = other.Close() }()
-	if err := checkVacant(t.Context(), other.Addr().String()); err != nil {
+	if err := checkVacant(t.Context(), nil, other.Addr().String()); err != nil {
 		t.Errorf("a silent proxy counts as a node: %v", err)
 	}
 }

@@ -160,20 +160,19 @@ func (a announced) sibling(bound, setting string) string {
 
 // bindSentinel binds the Sentinel port, its data port and its replica port, if the node has them. A starting node keeps them closed
 // until it serves, so that clients try their next Sentinel at once.
-func (l *listeners) bindSentinel(ctx context.Context, cfg conf.Config) (err error) {
+func (l *listeners) bindSentinel(ctx context.Context, host Host, cfg conf.Config) (err error) {
 	if !cfg.IsSentinel() {
 		return nil
 	}
-	var lc net.ListenConfig
-	if l.sentinel, err = lc.Listen(ctx, "tcp", cfg.Sentinel); err != nil {
+	if l.sentinel, err = host.Listen(ctx, cfg.Sentinel); err != nil {
 		return fmt.Errorf("setting sentinel: %w; choose another address with --sentinel host:port", err)
 	}
-	data, err := lc.Listen(ctx, "tcp", cfg.SentinelData)
+	data, err := host.Listen(ctx, cfg.SentinelData)
 	if err != nil {
 		return fmt.Errorf("setting sentinel-data: %w; choose another address with --sentinel-data host:port", err)
 	}
-	l.sentinelData = &sentinel.DataPort{TCPListener: data.(*net.TCPListener)}
-	l.sentinelReplica, err = bindReplica(ctx, cfg)
+	l.sentinelData = &sentinel.DataPort{Listener: data}
+	l.sentinelReplica, err = bindReplica(ctx, host, cfg)
 	if err != nil && cfg.SentinelReplica != "" {
 		return fmt.Errorf("setting sentinel-replica: %w", err)
 	}
@@ -182,15 +181,14 @@ func (l *listeners) bindSentinel(ctx context.Context, cfg conf.Config) (err erro
 }
 
 // bindReplica returns nil if the replica port is off.
-func bindReplica(ctx context.Context, cfg conf.Config) (*sentinel.ReplicaPort, error) {
+func bindReplica(ctx context.Context, host Host, cfg conf.Config) (*sentinel.ReplicaPort, error) {
 	at, err := cfg.SentinelReplicaAddress()
 	if err != nil || at == conf.Off {
 		return nil, err
 	}
-	var lc net.ListenConfig
-	ln, err := lc.Listen(ctx, "tcp", at)
+	ln, err := host.Listen(ctx, at)
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose another address with --sentinel-replica host:port", err)
 	}
-	return &sentinel.ReplicaPort{DataPort: sentinel.DataPort{TCPListener: ln.(*net.TCPListener)}}, nil
+	return &sentinel.ReplicaPort{DataPort: sentinel.DataPort{Listener: ln}}, nil
 }

@@ -6,9 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// PeerClosed reports whether the client has closed its side of the connection, although more of what it has sent may be unread.
-func (c *Conn) PeerClosed() (gone bool) {
-	raw := rawSocket(c.plain())
+func socketClosed(c net.Conn) (gone bool) {
+	raw := rawSocket(c)
 	if raw == nil {
 		return false
 	}

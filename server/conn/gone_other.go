@@ -4,8 +4,7 @@ package conn
 
 import "net"
 
-// PeerClosed reports whether the client has closed its side of the connection. Here that shows only when the reply cannot be sent.
-func (c *Conn) PeerClosed() bool { return false }
+func socketClosed(net.Conn) bool { return false }
 
 func (c *Conn) socketState() socketState { return socketState{} }
 

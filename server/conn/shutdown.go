@@ -61,6 +61,15 @@ func (c *Conn) plain() net.Conn {
 	return c.Conn
 }
 
+// PeerClosed reports whether the client has closed its side of the connection, although more of what it has sent may be unread.
+// Only Linux tells that about a socket. A connection that is no socket may have this method itself.
+func (c *Conn) PeerClosed() bool {
+	if nc, ok := c.plain().(interface{ PeerClosed() bool }); ok {
+		return nc.PeerClosed()
+	}
+	return socketClosed(c.plain())
+}
+
 // Descriptor returns the file descriptor of the socket; -1: there is none.
 func (c *Conn) Descriptor() int64 {
 	fd := int64(-1)

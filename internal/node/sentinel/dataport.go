@@ -23,7 +23,7 @@ const (
 // DataPort is the listener of a port that Sentinels name. It closes its connections while the node must have no clients, because
 // many clients ask a Sentinel only when they connect.
 type DataPort struct {
-	*net.TCPListener
+	net.Listener
 	// The exported fields must be set before the port is served.
 	Isolated  func() bool // reports whether the node lacks its quorums, and may wait for other nodes
 	Directory *Directory
@@ -41,7 +41,7 @@ type DataPort struct {
 // Accept implements net.Listener. A refused client gets no error reply, since clients retry only after a lost connection.
 func (p *DataPort) Accept() (net.Conn, error) {
 	for {
-		c, err := p.TCPListener.Accept()
+		c, err := p.Listener.Accept()
 		if err != nil || !p.refusing.Load() {
 			return c, err
 		}
