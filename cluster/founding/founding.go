@@ -72,13 +72,17 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 	var founders []*Sighting
 	same, settled := 0, "" // founders that fit, including this node; a founder that does not fit and has voted
 	differ := 0
+	own, byAddress := f.Charter.ConfigHash(), map[string][]*Sighting{}
+	for i := range seen {
+		byAddress[seen[i].Gossip] = append(byAddress[seen[i].Gossip], &seen[i])
+	}
 	for i, name := range f.Charter.Founders {
-		s, why := f.founderAt(at[i], seen)
+		s, why := founderAt(at[i], byAddress)
 		if s == nil {
 			v.miss(name, f.explain(name, why))
 			continue
 		}
-		if difference := f.difference(s); difference != "" {
+		if difference := f.difference(own, s); difference != "" {
 			differ++
 			v.Odd = append(v.Odd, name+" has "+difference)
 			if s.Epoch > 0 {
@@ -93,7 +97,7 @@ func (f *Machine) Look(at []netip.AddrPort, seen []Sighting) Verdict {
 		}
 		founders = append(founders, s)
 	}
-	v.Odd = append(v.Odd, f.strangers(at, seen)...)
+	v.Odd = append(v.Odd, f.strangers(f.names(at), seen)...)
 	switch {
 	case settled != "":
 		v.Refused = errors.New("a cluster that was formed otherwise is there already: founder " + settled + ". To become a member of it, start this node " +
@@ -116,16 +120,14 @@ func (f *Machine) explain(founder, why string) string {
 }
 
 // founderAt finds the one node that is up at a founder's address. The reason is empty if gossip shows no node there.
-func (f *Machine) founderAt(at netip.AddrPort, seen []Sighting) (*Sighting, string) {
+func founderAt(at netip.AddrPort, byAddress map[string][]*Sighting) (*Sighting, string) {
 	if !at.IsValid() {
 		return nil, "its name has no address: check the name and the name servers"
 	}
 	var found *Sighting
 	why := ""
-	for i := range seen {
-		s := &seen[i]
+	for _, s := range byAddress[at.String()] {
 		switch {
-		case s.Gossip != at.String():
 		case !s.Up:
 			why = s.Why
 		case found != nil:
@@ -138,10 +140,10 @@ func (f *Machine) founderAt(at netip.AddrPort, seen []Sighting) (*Sighting, stri
 }
 
 // strangers names nodes that gossip with this one and are not among the founders.
-func (f *Machine) strangers(at []netip.AddrPort, seen []Sighting) (odd []string) {
+func (f *Machine) strangers(names map[string]string, seen []Sighting) (odd []string) {
 	for i := range seen {
 		s := &seen[i]
-		known := slices.ContainsFunc(at, func(a netip.AddrPort) bool { return a.String() == s.Gossip })
+		_, known := names[s.Gossip]
 		if s.Up && !known && (f.agreed == nil || f.agreed.Member(s.ID) == nil) {
 			odd = append(odd, s.Gossip+" is not among the founders")
 		}
@@ -150,8 +152,8 @@ func (f *Machine) strangers(at []netip.AddrPort, seen []Sighting) (odd []string)
 }
 
 // difference names the settings in which another founder differs from this node; empty if there are none.
-func (f *Machine) difference(s *Sighting) string {
-	text, own := f.Charter.ConfigHash().Difference(s.Hash), PlacementOf(f.Charter.Peers)
+func (f *Machine) difference(hash ConfigHash, s *Sighting) string {
+	text, own := hash.Difference(s.Hash), PlacementOf(f.Charter.Peers)
 	if text == "" && s.Placement != 0 && s.Placement != own {
 		return fmt.Sprintf("--placement.peers %v, here %v", s.Placement, own)
 	}
@@ -191,17 +193,21 @@ func (f *Machine) Vote(d *Document) {
 // count counts the votes of the other members.
 func (f *Machine) count(at []netip.AddrPort, seen []Sighting) Verdict {
 	var v Verdict
+	charter, names := f.agreed.ConfigHash().Charter(), f.names(at)
+	byID := make(map[ring.NodeID][]*Sighting, len(seen))
+	for i := range seen {
+		byID[seen[i].ID] = append(byID[seen[i].ID], &seen[i])
+	}
 	for _, m := range f.agreed.Members {
 		why := ""
-		for i := range seen {
-			switch s := &seen[i]; {
-			case s.ID != m.ID:
+		for _, s := range byID[m.ID] {
+			switch {
 			case s.Epoch == 0:
 				why = "has not agreed yet"
 				if !s.Up {
 					why = s.Why
 				}
-			case s.Hash.Ring() == f.agreed.Short && s.Hash.Charter() == f.agreed.ConfigHash().Charter(),
+			case s.Hash.Ring() == f.agreed.Short && s.Hash.Charter() == charter,
 				s.Epoch > uint64(f.agreed.Epoch): // the ring was formed, and has changed since
 				f.voted[object.NodeID(m.ID)] = true
 			default:
@@ -209,27 +215,30 @@ func (f *Machine) count(at []netip.AddrPort, seen []Sighting) Verdict {
 			}
 		}
 		if !f.voted[object.NodeID(m.ID)] {
-			name := f.nameOf(at, m.Gossip)
+			name := cmp.Or(names[m.Gossip], m.Gossip)
 			v.miss(name, f.explain(name, why))
 		}
 	}
 	for i := range seen {
 		s := &seen[i]
 		if s.Up && s.Epoch == 0 && f.agreed.Member(s.ID) == nil && slices.ContainsFunc(f.agreed.Members, func(m ring.Member) bool { return m.Gossip == s.Gossip }) {
-			v.Odd = append(v.Odd, f.nameOf(at, s.Gossip)+" came back with another data directory")
+			v.Odd = append(v.Odd, cmp.Or(names[s.Gossip], s.Gossip)+" came back with another data directory")
 		}
 	}
-	v.Odd = append(v.Odd, f.strangers(at, seen)...)
+	v.Odd = append(v.Odd, f.strangers(names, seen)...)
 	v.Formed = len(v.Missing) == 0 && v.Refused == nil
 	return v
 }
 
-// nameOf returns a founder's name as the list spells it.
-func (f *Machine) nameOf(at []netip.AddrPort, gossip string) string {
-	for i, a := range at {
-		if a.String() == gossip && i < len(f.Charter.Founders) {
-			return f.Charter.Founders[i]
+// names returns the founders' names as the list spells them, by gossip address. The first of two names for an address counts.
+func (f *Machine) names(at []netip.AddrPort) map[string]string {
+	names := make(map[string]string, len(at))
+	for i, a := range slices.Backward(at) {
+		name := ""
+		if i < len(f.Charter.Founders) {
+			name = f.Charter.Founders[i]
 		}
+		names[a.String()] = name
 	}
-	return gossip
+	return names
 }
