@@ -60,6 +60,8 @@ type entry struct {
 	doubt  Doubt
 	ups    uint32
 	asking bool // a ping is under way
+
+	shown *Member // as the last view has it; nil if told or addr has changed since
 }
 
 // table is what this node knows of the other members. It has no lock, clock or I/O: every method is given the time. Results do
@@ -71,14 +73,25 @@ type table struct {
 	hold     HoldDown
 	busy     func(object.NodeID) bool // see Gossip.SpareBusy; may be nil
 	entries  map[object.NodeID]*entry
+	sorted   []*entry               // the same entries, by id
 	cutOff   map[object.NodeID]bool // see Member.CutOff. The map is replaced, never changed
-	owners   []object.NodeID        // see Gossip.SetOwners
+	owners   []object.NodeID        // ascending; see Gossip.SetOwners
 	needsAll bool                   // a majority needs every replica of a partition, so no member is held down
 	changed  bool                   // since the last judge, in more than load and times
 }
 
 func newTable(self object.NodeID, hold HoldDown) *table {
 	return &table{self: self, hold: hold, entries: map[object.NodeID]*entry{}}
+}
+
+func (t *table) add(e *entry) {
+	t.entries[e.id], t.sorted = e, slices.Insert(t.sorted, t.position(e.id), e)
+}
+
+// position returns the index in sorted at which an id is, or would be.
+func (t *table) position(id object.NodeID) int {
+	i, _ := slices.BinarySearchFunc(t.sorted, id, func(e *entry, id object.NodeID) int { return cmp.Compare(e.id, id) })
+	return i
 }
 
 // admits reports whether memberlist may take what it heard about a member. While the member is up, an older incarnation is a late
@@ -104,7 +117,7 @@ func (t *table) rose(now time.Time, id object.NodeID, a announcement, addr strin
 			t.forget(gone.id)
 		}
 		e = &entry{id: id, since: now}
-		t.entries[id] = e
+		t.add(e)
 	}
 	restarted := a.incarnation != e.told.incarnation
 	a.leaving = a.leaving || !restarted && e.told.leaving // a late message does not undo a goodbye
@@ -121,7 +134,7 @@ func (t *table) rose(now time.Time, id object.NodeID, a announcement, addr strin
 		}
 	}
 	t.changed = t.changed || !e.told.sameButLoad(&a) || e.addr != addr
-	e.swim, e.spared, e.told, e.addr = true, false, a, addr
+	e.swim, e.spared, e.told, e.addr, e.shown = true, false, a, addr, nil
 	return true
 }
 
@@ -215,15 +228,16 @@ func (e *entry) noteLink() {
 // judge decides the state of every member, and reports whether anything has changed since its last call, load and times aside.
 // REQUIRES: a call after every other method that changes the table.
 func (t *table) judge(now time.Time) bool {
-	for id, e := range t.entries {
+	for _, e := range t.sorted {
 		if e.spared && !t.spares(now, e) {
-			t.sank(now, id)
+			t.sank(now, e.id)
 		}
 	}
 	unheard, cutOff := t.count()
 	t.cutOff, t.changed = cutOff, t.changed || !maps.Equal(cutOff, t.cutOff)
-	for id, e := range t.entries {
-		state, doubt := e.verdict(t.foreign(e), unheard[id])
+	failed := false
+	for _, e := range t.sorted {
+		state, doubt := e.verdict(t.foreign(e), unheard[e.id])
 		switch {
 		case !e.up && state == Alive:
 			e.upped = now
@@ -234,14 +248,17 @@ func (t *table) judge(now time.Time) bool {
 		case e.up && state != Alive && state != Left:
 			t.fell(now, e)
 		}
-		e.up = state == Alive
+		e.up, e.held = state == Alive, time.Time{}
+		failed = failed || len(e.falls) > 0
 	}
-	t.blameSelf(now, 1, func(object.NodeID) bool { return true })
-	t.blameSelf(now, 2, t.near) // an only neighbour may well be at fault itself
-	t.holdDown()
-	for id, e := range t.entries {
-		state, doubt := e.verdict(t.foreign(e), unheard[id])
-		if state == Alive && now.Before(e.held) {
+	if failed {
+		t.blameSelf(now, 1, func(*entry) bool { return true })
+		t.blameSelf(now, 2, t.neighbour) // an only neighbour may well be at fault itself
+		t.holdDown()
+	}
+	for _, e := range t.sorted {
+		state, doubt := e.verdict(t.foreign(e), unheard[e.id])
+		if failed && state == Alive && now.Before(e.held) {
 			state, doubt = Suspect, Flapping
 		}
 		if state == Alive && e.state != Alive {
@@ -261,8 +278,7 @@ func (t *table) holdDown() {
 	var worst *entry
 	var until time.Time
 	var away []*entry
-	for _, e := range t.entries {
-		e.held = time.Time{}
+	for _, e := range t.sorted {
 		if e.told.Sickness == sickness.CatchingUp {
 			e.falls = nil // its sickness explains them, and has its own wait against flapping
 		}
@@ -282,7 +298,10 @@ func (t *table) holdDown() {
 }
 
 // owns reports whether a member is in the ring. A node that has left, was removed or waits for admission is not.
-func (t *table) owns(e *entry) bool { return t.owners == nil || slices.Contains(t.owners, e.id) }
+func (t *table) owns(e *entry) bool {
+	_, found := slices.BinarySearch(t.owners, e.id)
+	return found || t.owners == nil
+}
 
 // foreign says whether a member is of another lineage.
 func (t *table) foreign(e *entry) bool {
@@ -322,12 +341,12 @@ func (t *table) fell(now time.Time, e *entry) {
 
 // blameSelf removes the failures of a moment in which more than half of a group of the others failed: this node was paused or cut off, and
 // holding the others down would make it worse. It needs at least so many failures.
-func (t *table) blameSelf(now time.Time, least int, in func(object.NodeID) bool) {
+func (t *table) blameSelf(now time.Time, least int, in func(*entry) bool) {
 	recent := func(at time.Time) bool { return now.Sub(at) < burst }
 	up, fell := 0, 0
-	for _, e := range t.entries {
+	for _, e := range t.sorted {
 		switch {
-		case !t.owns(e), !in(e.id):
+		case !t.owns(e), !in(e):
 		case !e.up && len(e.falls) > 0 && recent(e.falls[len(e.falls)-1]):
 			fell++
 		case e.up:
@@ -337,8 +356,8 @@ func (t *table) blameSelf(now time.Time, least int, in func(object.NodeID) bool)
 	if fell <= up || fell < least {
 		return
 	}
-	for _, e := range t.entries {
-		if in(e.id) {
+	for _, e := range t.sorted {
+		if in(e) {
 			e.falls = slices.DeleteFunc(slices.Clone(e.falls), recent)
 		}
 	}
@@ -346,29 +365,37 @@ func (t *table) blameSelf(now time.Time, least int, in func(object.NodeID) bool)
 
 // view is what the table says, with this node itself as me.
 func (t *table) view(now time.Time, me Member) View {
-	members := make([]Member, 0, len(t.entries)+1)
-	members = append(members, me)
-	for _, e := range t.entries {
-		m := Member{
-			ID: e.id, Incarnation: e.told.incarnation, State: e.state, Doubt: e.doubt, Meta: e.told.Meta, Gossip: e.addr,
-			LastHeard: e.heard, RTT: e.rtt, Ups: e.ups, CutOff: t.cutOff[e.id],
-		}
-		if n := len(e.falls); n > 0 && now.Sub(e.falls[n-1]) < t.hold.Window {
-			m.Flaps = t.hold.Count(e.falls)
-		}
-		if now.Before(e.held) {
-			m.HeldUntil = e.held
-		}
-		members = append(members, m)
+	members := make([]*Member, len(t.sorted), len(t.sorted)+1)
+	for i, e := range t.sorted {
+		members[i] = t.show(now, e)
 	}
-	slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
-	return View{members: members}
+	return View{members: slices.Insert(members, t.position(me.ID), &me)}
+}
+
+// show returns an entry as a member of a view. Views share a member until it changes.
+func (t *table) show(now time.Time, e *entry) *Member {
+	flaps, held, cutOff := 0, time.Time{}, t.cutOff[e.id]
+	if n := len(e.falls); n > 0 && now.Sub(e.falls[n-1]) < t.hold.Window {
+		flaps = t.hold.Count(e.falls)
+	}
+	if now.Before(e.held) {
+		held = e.held
+	}
+	m := e.shown
+	if m == nil || m.State != e.state || m.Doubt != e.doubt || m.Ups != e.ups || m.CutOff != cutOff ||
+		!m.LastHeard.Equal(e.heard) || m.RTT != e.rtt || m.Flaps != flaps || !m.HeldUntil.Equal(held) {
+		e.shown = &Member{
+			ID: e.id, Incarnation: e.told.incarnation, State: e.state, Doubt: e.doubt, Meta: e.told.Meta, Gossip: e.addr,
+			LastHeard: e.heard, RTT: e.rtt, Ups: e.ups, CutOff: cutOff, Flaps: flaps, HeldUntil: held,
+		}
+	}
+	return e.shown
 }
 
 // oldestGone is the member that has been dead or departed for the longest, the lowest id of several.
 func (t *table) oldestGone() *entry {
 	var found *entry
-	for _, e := range t.entries {
+	for _, e := range t.sorted {
 		if e.swim {
 			continue
 		}
@@ -381,24 +408,25 @@ func (t *table) oldestGone() *entry {
 
 // tidy forgets members that have been away for too long.
 func (t *table) tidy(now time.Time) {
-	for id, e := range t.entries {
-		if !e.swim && now.Sub(e.since) >= forgetAfter {
-			t.forget(id)
+	for i := len(t.sorted) - 1; i >= 0; i-- {
+		if e := t.sorted[i]; !e.swim && now.Sub(e.since) >= forgetAfter {
+			t.forget(e.id)
 		}
 	}
 }
 
 func (t *table) forget(id object.NodeID) {
 	if e := t.entries[id]; e != nil && !e.swim {
+		i := t.position(id)
 		delete(t.entries, id)
-		t.changed = true
+		t.sorted, t.changed = slices.Delete(t.sorted, i, i+1), true
 	}
 }
 
 // others is the number of members that memberlist has up and that stay.
 func (t *table) others() int {
 	n := 0
-	for _, e := range t.entries {
+	for _, e := range t.sorted {
 		if e.swim && !e.told.leaving {
 			n++
 		}
@@ -432,6 +460,9 @@ func unheardBy(votes []vote) map[object.NodeID]bool {
 	found := map[object.NodeID]bool{}
 	for id, n := range count {
 		voters := len(votes)
+		if 2*n < voters {
+			continue // which spares the search below
+		}
 		if slices.ContainsFunc(votes, func(v vote) bool { return v.by == id }) {
 			voters-- // no node votes about itself
 		}
@@ -445,17 +476,15 @@ func unheardBy(votes []vote) map[object.NodeID]bool {
 // complaints is this node's own vote. It is bounded: if there are more members, its neighbours and then the lowest ids.
 func (t *table) complaints() []object.NodeID {
 	var near, far []object.NodeID
-	for id, e := range t.entries {
+	for _, e := range t.sorted {
 		switch {
 		case !t.votes(e), e.link != linkDown && (e.misses < maxMisses || e.link == linkUp):
-		case t.near(id):
-			near = append(near, id)
+		case t.neighbour(e):
+			near = append(near, e.id)
 		default:
-			far = append(far, id)
+			far = append(far, e.id)
 		}
 	}
-	slices.Sort(near)
-	slices.Sort(far)
 	ids := slices.Concat(near, far)
 	ids = ids[:min(len(ids), maxUnheard)]
 	slices.Sort(ids) // as the meta bytes require
@@ -468,16 +497,21 @@ func (t *table) votes(e *entry) bool { return e.swim && !e.told.leaving && !t.fo
 // near reports whether a node is this node or a neighbour: a member of the same datacenter.
 func (t *table) near(id object.NodeID) bool {
 	e := t.entries[id]
-	return id == t.self || e != nil && e.told.DC == t.dc
+	return id == t.self || e != nil && t.neighbour(e)
 }
+
+func (t *table) neighbour(e *entry) bool { return e.told.DC == t.dc }
 
 // count returns the results of the votes. Only the votes of this datacenter can make a neighbour unheard. A neighbour that loses the vote
 // of the whole cluster is only cut off, since the local levels can still use it.
 func (t *table) count() (unheard, cutOff map[object.NodeID]bool) {
+	if !slices.ContainsFunc(t.sorted, func(e *entry) bool { return len(e.told.unheard) > 0 && t.votes(e) }) {
+		return nil, nil // this node's own vote never suffices
+	}
 	all := append(make([]vote, 0, len(t.entries)+1), vote{t.self, t.complaints()})
-	for id, e := range t.entries {
+	for _, e := range t.sorted {
 		if t.votes(e) {
-			all = append(all, vote{id, e.told.unheard})
+			all = append(all, vote{e.id, e.told.unheard})
 		}
 	}
 	far := func(id object.NodeID) bool { return !t.near(id) }

@@ -109,9 +109,9 @@ func TestHoldDownIgnoresNodesOutsideTheRing(t *testing.T) {
 	} {
 		members := newTable(1, DefaultHoldDown())
 		members.owners = []object.NodeID{1, 2, 3}
-		members.entries = map[object.NodeID]*entry{2: {id: 2, up: true, link: linkUp, falls: falls[:3]}, 3: {id: 3, up: true, link: linkUp}, 4: outside}
+		members.sorted = []*entry{{id: 2, up: true, link: linkUp, falls: falls[:3]}, {id: 3, up: true, link: linkUp}, outside}
 		members.holdDown()
-		if !members.entries[2].held.After(now) {
+		if !members.sorted[0].held.After(now) {
 			t.Errorf("member 2 is not held down beside a node that %s", name)
 		}
 	}

@@ -26,7 +26,7 @@ func (g *Gossip) AnnounceSickness(s sickness.State) {
 // sickMembers returns the states of the sick members that are heard; nil if there is none.
 func (v View) sickMembers() *map[object.NodeID]sickness.State {
 	sick := map[object.NodeID]sickness.State{}
-	for m := range v.All() {
+	for _, m := range v.members {
 		if m.Up() && m.Sickness.Sick() {
 			sick[m.ID] = m.Sickness
 		}
@@ -56,7 +56,7 @@ func (g *Gossip) AnnounceDiskFull(full bool) {
 // fullMembers returns the members with full disks that are heard; nil if there is none.
 func (v View) fullMembers() *map[object.NodeID]bool {
 	full := map[object.NodeID]bool{}
-	for m := range v.All() {
+	for _, m := range v.members {
 		if m.Up() && m.DiskFull {
 			full[m.ID] = true
 		}

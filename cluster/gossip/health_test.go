@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
 )
 
@@ -16,7 +15,7 @@ func TestSicknessAndHoldDown(t *testing.T) {
 		now := time.Now()
 		flapping, other := &entry{id: 1, up: true, link: linkUp, falls: []time.Time{now, now, now}}, &entry{id: 2, up: true, link: linkUp}
 		flapping.told.Sickness, other.told.Sickness = c.own, c.other
-		members := table{hold: DefaultHoldDown(), entries: map[object.NodeID]*entry{1: flapping, 2: other}}
+		members := table{hold: DefaultHoldDown(), sorted: []*entry{flapping, other}}
 		members.holdDown()
 		if held := flapping.held.After(now); held != c.held {
 			t.Errorf("a %v member beside a %v member: held down is %v", c.own, c.other, held)

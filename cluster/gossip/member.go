@@ -126,7 +126,7 @@ func (m *Member) Up() bool { return m.State == Alive || m.State == Suspect }
 
 // View is what was known at one instant: immutable, sorted by ID, this node included.
 type View struct {
-	members  []Member
+	members  []*Member // shared with other views
 	disputed bool
 }
 
@@ -138,15 +138,23 @@ func (v View) Disputed() bool { return v.disputed }
 func (v View) Len() int { return len(v.members) }
 
 // All yields the members in order of ID.
-func (v View) All() iter.Seq[Member] { return slices.Values(v.members) }
+func (v View) All() iter.Seq[Member] {
+	return func(yield func(Member) bool) {
+		for _, m := range v.members {
+			if !yield(*m) {
+				return
+			}
+		}
+	}
+}
 
 // Get returns one member.
 func (v View) Get(id object.NodeID) (Member, bool) {
-	i, ok := slices.BinarySearchFunc(v.members, id, func(m Member, id object.NodeID) int { return cmp.Compare(m.ID, id) })
+	i, ok := slices.BinarySearchFunc(v.members, id, func(m *Member, id object.NodeID) int { return cmp.Compare(m.ID, id) })
 	if !ok {
 		return Member{}, false
 	}
-	return v.members[i], true
+	return *v.members[i], true
 }
 
 // ChangeKind is what happened to a member between two views.
@@ -168,17 +176,24 @@ type Change struct {
 // between, or is another incarnation, gives both, even if it is alive in both views.
 func (v View) Since(old View) []Change {
 	var out []Change
-	for _, was := range old.members {
-		if _, known := v.Get(was.ID); !known && was.State == Alive {
-			was.State = Dead
-			out = append(out, Change{Down, was})
+	was, is := old.members, v.members
+	for len(was) > 0 || len(is) > 0 {
+		switch {
+		case len(is) == 0 || len(was) > 0 && was[0].ID < is[0].ID:
+			if forgotten := *was[0]; forgotten.State == Alive {
+				forgotten.State = Dead
+				out = append(out, Change{Down, forgotten})
+			}
+			was = was[1:]
+		case len(was) == 0 || is[0].ID < was[0].ID:
+			out, is = appendSteps(out, Member{}, *is[0]), is[1:]
+		default:
+			if was[0] != is[0] {
+				out = appendSteps(out, *was[0], *is[0])
+			}
+			was, is = was[1:], is[1:]
 		}
 	}
-	for _, is := range v.members {
-		was, _ := old.Get(is.ID)
-		out = appendSteps(out, was, is)
-	}
-	slices.SortStableFunc(out, func(a, b Change) int { return cmp.Compare(a.Member.ID, b.Member.ID) })
 	return out
 }
 

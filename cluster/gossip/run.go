@@ -120,7 +120,7 @@ func askAgain(misses int) time.Duration { return time.Duration(misses) * 250 * t
 // asks returns the members to ping now, at most n, longest due first, and when the next is due.
 func (t *table) asks(now time.Time, n int) (due []question, next time.Time) {
 	var found []*entry
-	for _, e := range t.entries {
+	for _, e := range t.sorted {
 		if !e.swim || e.told.leaving || e.asking {
 			continue
 		}
@@ -151,7 +151,7 @@ func (t *table) asked(now time.Time, id object.NodeID) {
 
 // nextRelease is when the next hold-down ends; zero: none.
 func (t *table) nextRelease(now time.Time) (next time.Time) {
-	for _, e := range t.entries {
+	for _, e := range t.sorted {
 		if e.doubt == Flapping && e.held.After(now) {
 			next = sooner(next, e.held)
 		}

@@ -208,7 +208,7 @@ func TestSince(t *testing.T) {
 		"one between two":  {[]Member{m(1, Dead, 1, 1), m(3, Dead, 1, 1)}, []Member{m(1, Dead, 1, 1), m(2, Alive, 1, 1), m(3, Alive, 1, 2)}, "up 2 alive 1;up 3 alive 1;"},
 	} {
 		got := ""
-		for _, x := range (View{members: c.now}).Since(View{members: c.old}) {
+		for _, x := range viewOf(c.now).Since(viewOf(c.old)) {
 			got += fmt.Sprintf("%v %d %v %d;", x.Kind, x.Member.ID, x.Member.State, x.Member.Incarnation)
 		}
 		if got != c.want {
@@ -324,16 +324,60 @@ func TestLogLevels(t *testing.T) {
 	}
 }
 
-func BenchmarkAlive(b *testing.B) {
-	g := &Gossip{id: 1, table: newTable(1, DefaultHoldDown()), tell: make(chan struct{}, 1), look: make(chan struct{}, 1)}
-	now := time.Unix(1000, 0)
-	for i := range 300 {
-		id := object.NodeID(i + 2)
-		g.table.rose(now, id, announcement{incarnation: 1}, "10.0.0.1:1")
-		g.table.answered(now, id, 1, 0)
+func viewOf(members []Member) (v View) {
+	for i := range members {
+		v.members = append(v.members, &members[i])
 	}
-	g.table.judge(now)
-	g.publish(now)
+	return v
+}
+
+// fullTable returns a node that has so many living members, and no goroutines.
+func fullTable(members int) *Gossip {
+	g := &Gossip{id: 1, table: newTable(1, DefaultHoldDown())}
+	var owners []object.NodeID
+	for i := range members {
+		id := object.NodeID(i + 2)
+		owners = append(owners, id)
+		g.table.rose(time.Now(), id, announcement{incarnation: 1}, "10.0.0.1:1")
+		g.table.reported(time.Now(), id, true)
+	}
+	g.SetOwners(owners, 3)
+	return g
+}
+
+func announceEpoch(g *Gossip, id object.NodeID, epoch uint64) {
+	g.change(func(now time.Time) bool {
+		return g.table.rose(now, id, announcement{Meta: Meta{Epoch: epoch}, incarnation: 1}, "10.0.0.1:1")
+	})
+}
+
+func TestViewsShareUnchangedMembers(t *testing.T) {
+	g := fullTable(10)
+	before := g.View()
+	announceEpoch(g, 5, 7)
+	g.ReportLink(8, false)
+	after := g.View()
+	for i, m := range after.members[1:] {
+		if shared := m == before.members[i+1]; shared != (m.ID != 5 && m.ID != 8) {
+			t.Errorf("member %d is shared: %v", m.ID, shared)
+		}
+	}
+	changes := after.Since(before)
+	if len(changes) != 2 || changes[0].Kind != Updated || changes[0].Member.Epoch != 7 || changes[1].Kind != Down || g.Alive(8) {
+		t.Errorf("the changes are %+v", changes)
+	}
+}
+
+func BenchmarkChange(b *testing.B) {
+	g := fullTable(300)
+	b.ReportAllocs()
+	for epoch := uint64(1); b.Loop(); epoch++ {
+		announceEpoch(g, 5, epoch)
+	}
+}
+
+func BenchmarkAlive(b *testing.B) {
+	g := fullTable(300)
 	b.ReportAllocs()
 	b.RunParallel(func(p *testing.PB) {
 		for i := 0; p.Next(); i++ {
