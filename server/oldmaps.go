@@ -55,9 +55,12 @@ func (m *oldMaps) answer(question []byte) []byte {
 
 // share exchanges the ledger's records with the other nodes, so that they outlive this process.
 func (m *oldMaps) share() {
+	if m.node == nil || m.copied && !m.ledger.HasNews() {
+		return
+	}
 	t := m.history().Map
 	others := t.Nodes(func(o *topology.Member) bool { return !o.Failed && o.ID != t.Self })
-	if m.node == nil || len(others) == 0 {
+	if len(others) == 0 {
 		return
 	}
 	if !m.copied {

@@ -28,6 +28,13 @@ func (l *Ledger) copy() []byte {
 	return l.encodeLocked(maps.Keys(l.hosts))
 }
 
+// HasNews reports whether TakeNews would return a message.
+func (l *Ledger) HasNews() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.news) > 0
+}
+
 // TakeNews returns the message with the addresses that have fetched a different map since the last call; nil if there are none.
 func (l *Ledger) TakeNews() []byte {
 	l.mu.Lock()
