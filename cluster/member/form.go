@@ -63,6 +63,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		c.obstacles.Store(new(founderObstacles(&v, lost)))
 		tell(strings.Join(append([]string{"waiting for " + v.Waiting()}, v.Odd...), "; ")+lost, told != news)
 		told = news
+		_ = sleep.For(ctx, gather(view.Len()))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

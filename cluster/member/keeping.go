@@ -101,8 +101,7 @@ func (m *Membership) change(d *ring.Document, core *cluster.Node) error {
 	before := m.view.Load()
 	c.inheritStages(before)
 	m.view.Store(c) // this decides which nodes are linked; clients are still told the former ring
-	m.link(v)
-	links.SetPeers(m.peers(v))
+	m.relink(v)
 	core.SwitchRing(c.Ring)
 	if err := m.place(c); err != nil {
 		m.view.Store(before)

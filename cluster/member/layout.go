@@ -33,6 +33,7 @@ type Place struct {
 // layout combines the ring with a view of gossip into what clients are told.
 func (m *Membership) layout(v gossip.View) *Layout {
 	l := &Layout{Self: m.self, View: m.view.Load()}
+	l.Places = make([]Place, 0, len(l.View.Document.Members))
 	m.doubted = m.refused(l.View)
 	for i := range l.View.Document.Members {
 		a := m.AddressesOf(&l.View.Document.Members[i], v)
@@ -81,8 +82,11 @@ func (m *Membership) tell(l *Layout) error {
 		m.log.Error("the setting databases.one-slot is not the same at all nodes: databases in which they differ are refused until it is")
 	}
 	for _, p := range l.Places {
+		if p.differs == "" {
+			continue
+		}
 		logged := old != nil && slices.ContainsFunc(old.Places, func(was Place) bool { return was.Node == p.Node && was.differs == p.differs })
-		if p.differs != "" && !logged {
+		if !logged {
 			m.log.Warn("a member has another value of a setting, so cluster clients can fail or count keys twice: give all nodes the same value",
 				"setting", p.differs, "node", m.o.ClientID(p.Node), "client", p.Client)
 		}

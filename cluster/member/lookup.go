@@ -26,6 +26,10 @@ func lookup(ctx context.Context, c founding.Charter) []netip.AddrPort {
 		if err != nil {
 			continue
 		}
+		if ip, err := netip.ParseAddr(host); err == nil && ip.Zone() == "" {
+			out[i] = netip.AddrPortFrom(ip.Unmap(), uint16(n))
+			continue
+		}
 		lookups.Go(func() {
 			if ips, err := dial.Lookup(ctx, host); err == nil {
 				out[i] = netip.AddrPortFrom(ips[0], uint16(n))

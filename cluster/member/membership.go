@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/cluster/peer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // Options are the hooks of a Membership into the rest of the node. All except BeforeFirstMessage must be set.
@@ -159,12 +160,12 @@ func (m *Membership) place(c *RingView) error {
 	}
 	m.gossip.SetOwners(owners, c.Ring.Replicas())
 	v := m.gossip.View()
-	m.link(v)
+	m.link(m.peers(v))
 	return m.tell(m.layout(v))
 }
 
 // link makes an entry in linked for every node that a link may exist to.
-func (m *Membership) link(v gossip.View) {
+func (m *Membership) link(peers []peer.Peer) {
 	old := *m.linked.Load()
 	linked := make(map[object.NodeID]*atomic.Bool, len(old))
 	add := func(id object.NodeID) {
@@ -174,7 +175,7 @@ func (m *Membership) link(v gossip.View) {
 		}
 	}
 	add(m.self)
-	for _, p := range m.peers(v) {
+	for _, p := range peers {
 		add(p.ID)
 	}
 	m.linked.Store(&linked)
@@ -205,6 +206,11 @@ func (m *Membership) Connect(o peer.Options) error {
 // reportEvery is how often gossip is told of links that did not change. A report of a working link saves a ping.
 const reportEvery = time.Second
 
+// gather returns how long changes are gathered after the node has handled one. Handling takes time in proportion to the number of nodes,
+// and all nodes may change at once. With a pause in the same proportion, the share of the processor does not grow with the cluster.
+// A change after a quiet time is handled at once. Operations never wait for the pause: they ask Alive, and a link reports its own failure.
+func gather(nodes int) time.Duration { return time.Duration(nodes) * 250 * time.Microsecond }
+
 // follow handles changes until ctx ends.
 func (m *Membership) follow(ctx context.Context) {
 	t := time.NewTicker(reportEvery)
@@ -218,6 +224,7 @@ func (m *Membership) follow(ctx context.Context) {
 			return
 		case <-m.poke:
 			m.refresh()
+			_ = sleep.For(ctx, gather(len(*m.linked.Load())))
 		case <-t.C:
 			for _, s := range m.links.Load().Stats() {
 				if s.Up || s.Failures > failures[s.ID] {
@@ -267,6 +274,7 @@ func (m *Membership) Verify(ctx context.Context) error {
 
 // awaitsFirstLink reports whether gossip shows another member alive, and no member is linked.
 func (m *Membership) awaitsFirstLink() (alive bool) {
+	v := m.gossip.View()
 	for _, other := range m.view.Load().Ring.Members() {
 		id := object.NodeID(other.ID)
 		if id == m.self {
@@ -275,15 +283,15 @@ func (m *Membership) awaitsFirstLink() (alive bool) {
 		if m.Linked(id) {
 			return false
 		}
-		g, heard := m.gossip.View().Get(id)
+		g, heard := v.Get(id)
 		alive = alive || heard && g.Up()
 	}
 	return alive
 }
 
 func (m *Membership) complete() bool {
-	for _, s := range m.links.Load().Stats() {
-		if !m.Alive(s.ID) {
+	for id := range *m.linked.Load() {
+		if !m.Alive(id) {
 			return false
 		}
 	}

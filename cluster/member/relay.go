@@ -15,13 +15,19 @@ func (m *Membership) refresh() {
 	defer m.mu.Unlock()
 	m.aimLocked()
 	v := m.gossip.View()
-	m.link(v)
-	m.links.Load().SetPeers(m.peers(v))
+	m.relink(v)
 	if c := m.view.Load(); c != nil {
 		m.relay(c, v)
 	}
 	m.last = v
 	m.inform(v)
+}
+
+// relink links to the peers that a view and the ring name.
+func (m *Membership) relink(v gossip.View) {
+	peers := m.peers(v)
+	m.link(peers)
+	m.links.Load().SetPeers(peers)
 }
 
 // relay tells clients and the core what has changed.
@@ -57,7 +63,7 @@ func (m *Membership) relay(c *RingView, v gossip.View) {
 // inform gives the keeper what gossip shows.
 func (m *Membership) inform(v gossip.View) {
 	c := m.view.Load()
-	alive := map[ring.NodeID]bool{}
+	alive := make(map[ring.NodeID]bool, v.Len())
 	view := epoch.View{
 		Alive:   func(id ring.NodeID) bool { return alive[id] },
 		Address: func(x *ring.Member) string { return m.AddressesOf(x, v).Client },

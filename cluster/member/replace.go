@@ -27,8 +27,9 @@ func (m *Membership) Predecessor(g gossip.Member) (object.NodeID, error) {
 		return 0, nil
 	}
 	var members []Addresses
+	v := m.gossip.View()
 	for i := range c.Document.Members {
-		members = append(members, m.AddressesOf(&c.Document.Members[i], m.gossip.View()))
+		members = append(members, m.AddressesOf(&c.Document.Members[i], v))
 	}
 	return predecessor(g, members, c)
 }

@@ -125,9 +125,7 @@ func (f *seedFinder) founders(ctx context.Context, c founding.Charter, v gossip.
 	listed := lookup(ctx, c)
 	at := f.translate(c.Founders, listed, v)
 	// Gossip asks a seed seldom once it has failed for a while. A node that no entry names yet may be that seed.
-	if slices.ContainsFunc(slices.Collect(v.All()), func(g gossip.Member) bool {
-		return g.Up() && !slices.ContainsFunc(at, func(a netip.AddrPort) bool { return a.String() == g.Gossip })
-	}) {
+	if hearsOthers(v, at) {
 		var asked sync.WaitGroup
 		for i, seed := range c.Founders {
 			if listed[i].IsValid() {
@@ -145,12 +143,29 @@ func (f *seedFinder) founders(ctx context.Context, c founding.Charter, v gossip.
 	return at, nil
 }
 
+// hearsOthers reports whether a node is up at none of these gossip addresses.
+func hearsOthers(v gossip.View, at []netip.AddrPort) bool {
+	named := make(map[string]bool, len(at))
+	for _, a := range at {
+		named[a.String()] = true
+	}
+	for g := range v.All() {
+		if g.Up() && !named[g.Gossip] {
+			return true
+		}
+	}
+	return false
+}
+
 // translate replaces each address of a known node with that node's gossip address.
 func (f *seedFinder) translate(seeds []string, listed []netip.AddrPort, v gossip.View) []netip.AddrPort {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	at := slices.Clone(listed)
 	for i, seed := range seeds {
+		if len(f.found[seed]) == 0 {
+			continue
+		}
 		if g, ok := v.Get(f.found[seed][listed[i].String()].id); ok {
 			at[i], _ = netip.ParseAddrPort(g.Gossip) // gossip has made that text
 		}
@@ -165,15 +180,19 @@ func (m *Membership) remember() {
 		return
 	}
 	v, old := m.gossip.View(), *m.met.Load()
-	met, changed := map[object.NodeID]Addresses{}, len(old) != len(c.Document.Members)
-	list := make([]Addresses, 0, len(c.Document.Members))
-	for i := range c.Document.Members {
+	changed := len(old) != len(c.Document.Members)
+	for i := 0; i < len(c.Document.Members) && !changed; i++ {
 		a := m.AddressesOf(&c.Document.Members[i], v)
-		changed = changed || old[a.ID] != a
-		met[a.ID], list = a, append(list, a)
+		changed = old[a.ID] != a
 	}
 	if !changed {
 		return
+	}
+	met := make(map[object.NodeID]Addresses, len(c.Document.Members))
+	list := make([]Addresses, 0, len(c.Document.Members))
+	for i := range c.Document.Members {
+		a := m.AddressesOf(&c.Document.Members[i], v)
+		met[a.ID], list = a, append(list, a)
 	}
 	if err := saveAddresses(m.store, list); err != nil {
 		m.log.Error("addresses of members are not stored", "error", err)
@@ -200,7 +219,7 @@ func (m *Membership) AddressesOf(d *ring.Member, v gossip.View) Addresses {
 // that they were removed. A node that itself waits for admission links to the members that may admit it. Nodes that a recovery has
 // left behind are not included.
 func (m *Membership) peers(v gossip.View) []peer.Peer {
-	var peers []peer.Peer
+	peers := make([]peer.Peer, 0, v.Len())
 	c := m.view.Load()
 	if c != nil {
 		for i := range c.Document.Members {

@@ -236,5 +236,6 @@ func (d *Document) Stays(id NodeID) bool {
 	if d.Plan == nil {
 		return d.Member(id) != nil
 	}
-	return slices.ContainsFunc(d.Plan.Target, func(t Target) bool { return t.ID == id })
+	_, found := slices.BinarySearchFunc(d.Plan.Target, id, func(t Target, id NodeID) int { return cmp.Compare(t.ID, id) })
+	return found
 }
