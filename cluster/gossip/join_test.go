@@ -2,9 +2,13 @@ package gossip
 
 import (
 	"errors"
+	"log/slog"
+	"net"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 )
 
 func TestCallersAreNoReachedSeeds(t *testing.T) {
@@ -31,4 +35,22 @@ func TestSeedIsTheNodeItself(t *testing.T) {
 			t.Errorf("joined itself: %v", err)
 		}
 	})
+}
+
+// The reason must come from the join's own dial. A second dial can reach a node that has started in between.
+func TestJoinReturnsTheErrorOfItsDial(t *testing.T) {
+	inBubble(t, func(t *testing.T, net *network) {
+		if err := run(t, net, options(1)).try("127.0.0.1:1"); !errors.Is(err, errUnreachable) {
+			t.Errorf("joined an address without a node: %v", err)
+		}
+	})
+}
+
+func TestEmptyStreamIsNoError(t *testing.T) {
+	mine, theirs := net.Pipe()
+	_ = theirs.Close()
+	_, _, err := memberlist.RemoveLabelHeaderFromStream(&trackedConn{Conn: mine, in: true})
+	if err == nil || parseLogLine("[ERR] "+err.Error()).level != slog.LevelDebug {
+		t.Errorf("memberlist gets the error %v", err)
+	}
 }
