@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// A node that was down must not advise to empty a member that has joined meanwhile.
+// A node that was down must not advise to empty a member that has joined meanwhile. No node warns about a member that has just left.
 func TestLaterMemberIsNotRefused(t *testing.T) {
 	const at = "127.0.0.1:1000"
 	members := []ring.Member{{Node: ring.Node{ID: 1, Weight: 1}, Client: at, Peer: at, Gossip: at}}
@@ -22,20 +22,36 @@ func TestLaterMemberIsNotRefused(t *testing.T) {
 	view, epoch := &RingView{Document: d, lineage: 7}, uint64(d.Epoch)
 	for name, c := range map[string]struct {
 		epoch, lineage uint64
+		kind           gossip.ChangeKind
 		refused        bool
 	}{
-		"a later ring":    {epoch + 1, 7, false},
-		"the same ring":   {epoch, 7, true},
-		"another cluster": {epoch + 1, 8, true},
+		"a later ring":       {epoch + 1, 7, gossip.Up, false},
+		"the same ring":      {epoch, 7, gossip.Up, true},
+		"has just left":      {epoch, 7, gossip.Updated, false},
+		"another cluster":    {epoch + 1, 8, gossip.Updated, true},
+		"an emptied founder": {0, 0, gossip.Updated, true},
 	} {
 		var log strings.Builder
 		m := &Membership{self: 1, log: slog.New(slog.NewTextHandler(&log, nil))}
 		m.o.ClientID = HexID
-		change := gossip.Change{Kind: gossip.Up}
+		change := gossip.Change{Kind: c.kind}
 		change.Member.ID, change.Member.Epoch, change.Member.Lineage = 2, c.epoch, c.lineage
 		m.stranger(view, change)
 		if strings.Contains(log.String(), "a node is refused") != c.refused {
 			t.Errorf("%s: the log has %q", name, log.String())
+		}
+	}
+}
+
+func TestOnlyTheEndOfALeaveIsNoWarning(t *testing.T) {
+	view := &RingView{Document: &ring.Document{Members: []ring.Member{{Node: ring.Node{ID: 2}}, {Node: ring.Node{ID: 3}, Leaving: true}}}}
+	for _, c := range []struct {
+		id    object.NodeID
+		state gossip.State
+		want  slog.Level
+	}{{2, gossip.Left, slog.LevelWarn}, {3, gossip.Dead, slog.LevelWarn}, {3, gossip.Left, slog.LevelInfo}} {
+		if got := new(Membership).downLevel(view, &gossip.Member{ID: c.id, State: c.state}); got != c.want {
+			t.Errorf("member %d is %v: level %v, want %v", c.id, c.state, got, c.want)
 		}
 	}
 }

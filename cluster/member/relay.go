@@ -1,6 +1,9 @@
 package member
 
 import (
+	"context"
+	"log/slog"
+
 	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -45,7 +48,7 @@ func (m *Membership) relay(c *RingView, v gossip.View) {
 		}
 		switch change.Kind {
 		case gossip.Down:
-			m.log.Warn("node down", "node", m.o.ClientID(g.ID), "client", g.Client, "state", g.State, "doubt", g.Doubt)
+			m.log.Log(context.Background(), m.downLevel(c, g), "node down", "node", m.o.ClientID(g.ID), "client", g.Client, "state", g.State, "doubt", g.Doubt)
 			// A node that is leaving still answers earlier requests. Its link reports when that is over.
 			if g.State != gossip.Left || !m.Linked(g.ID) {
 				core.PeerDown(g.ID)
@@ -58,6 +61,16 @@ func (m *Membership) relay(c *RingView, v gossip.View) {
 		case gossip.Updated:
 		}
 	}
+}
+
+// downLevel returns the level at which the loss of a member is logged. The end of a leave is no fault, neither at the other members
+// nor at the node that has left.
+func (m *Membership) downLevel(c *RingView, g *gossip.Member) slog.Level {
+	leaves := c.Member(g.ID).Leaving || !c.Document.Stays(ring.NodeID(g.ID))
+	if m.Gone() || leaves && g.State == gossip.Left {
+		return slog.LevelInfo
+	}
+	return slog.LevelWarn
 }
 
 // inform gives the keeper what gossip shows.
@@ -105,7 +118,9 @@ func (m *Membership) stranger(c *RingView, g gossip.Change) {
 		}
 		return
 	}
-	if !c.lagsBehind(&g.Member) {
+	// A member that has just left the ring is still up, and stops by itself. If it comes up again, the operator must act.
+	stopping := g.Member.Lineage == c.lineage && g.Kind != gossip.Up
+	if !stopping && !c.lagsBehind(&g.Member) {
 		m.refuse(c, &g.Member)
 	}
 }

@@ -235,7 +235,9 @@ func (m *Membership) peers(v gossip.View) []peer.Peer {
 		if g.ID == m.self || !up || g.Peer == "" || c.Member(g.ID) != nil {
 			continue
 		}
-		if c.removed(&g) || c != nil && g.Waiting && !c.foreign(&g) || c == nil && mayAdmit(&g, &self) {
+		// A waiting node can announce its admission before this node has the ring that admits it.
+		admitted := c != nil && c.lagsBehind(&g) && m.Linked(g.ID)
+		if admitted || c.removed(&g) || c != nil && g.Waiting && !c.foreign(&g) || c == nil && mayAdmit(&g, &self) {
 			peers = append(peers, routed(peer.Peer{ID: g.ID, Addr: g.Peer}, v))
 		}
 	}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,12 +17,14 @@ import (
 // run is the goroutine that connects to the peer and writes to it, until the link is removed.
 func (k *link) run() {
 	var pause time.Duration
+	var unknown introduction
 	for k.awaitRoute() {
 		h, err := k.connect()
 		k.tooOld.Store(errors.Is(err, ErrTooOld))
 		k.unfinished.Store(errors.Is(err, ErrUnfinished))
+		expected := unknown.excuses(err, k.links.now())
 		if err != nil {
-			k.failed(err)
+			k.failed(err, expected)
 		} else {
 			k.write(h)
 			k.mu.Lock()
@@ -160,8 +163,27 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	return out, nil
 }
 
-// failed handles a failed attempt to connect.
-func (k *link) failed(err error) {
+// introductionLasts is how long a peer may take to hear of this node.
+const introductionLasts = 30 * time.Second
+
+// introduction is the time in which a peer refuses this node as a stranger. Two nodes learn of each other at different times, so the
+// first to dial is usually refused. Only a lasting refusal is a fault.
+type introduction struct {
+	began time.Duration // 0: the last attempt had another result
+}
+
+// excuses takes the result of each attempt to connect, and reports whether it is such a refusal, and is still to be expected.
+func (i *introduction) excuses(err error, now time.Duration) bool {
+	if refused, ok := errors.AsType[*RefusedError](err); !ok || refused.Reason != RefusedUnknown {
+		i.began = 0
+		return false
+	}
+	i.began = cmp.Or(i.began, now)
+	return now-i.began < introductionLasts
+}
+
+// failed handles a failed attempt to connect. An expected failure is not logged.
+func (k *link) failed(err error, expected bool) {
 	if k.links.ctx.Err() != nil {
 		return
 	}
@@ -172,13 +194,16 @@ func (k *link) failed(err error) {
 		k.former = !k.former // the peer may not have heard that the cluster has a new id after a recovery
 	}
 	k.fallLocked("cannot connect") // the link cannot be repaired at once
-	say, more := k.links.repeats.Admit(k.name())
 	addr, removed := k.to.addr, k.removed
 	k.mu.Unlock()
 	if refused != nil && refused.Reason == RefusedStale && k.links.onStale != nil {
 		k.links.onStale()
 	}
-	if !say || removed {
+	if expected || removed {
+		return
+	}
+	say, more := k.links.repeats.Admit(k.name())
+	if !say {
 		return
 	}
 	level := slog.LevelInfo

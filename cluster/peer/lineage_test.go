@@ -71,6 +71,27 @@ func TestLeftBehind(t *testing.T) {
 	}
 }
 
+func TestOnlyALastingRefusalAsAStrangerIsLogged(t *testing.T) {
+	stranger := &RefusedError{Reason: RefusedUnknown}
+	var i introduction
+	for n, c := range []struct {
+		err     error
+		at      time.Duration
+		excused bool
+	}{
+		{stranger, time.Second, true},
+		{stranger, introductionLasts, true},
+		{stranger, introductionLasts + time.Second, false},
+		{nil, time.Hour, false},
+		{stranger, time.Hour, true},
+		{&RefusedError{Reason: RefusedKey}, time.Hour, false},
+	} {
+		if got := i.excuses(c.err, c.at); got != c.excused {
+			t.Errorf("attempt %d is excused: %v", n, got)
+		}
+	}
+}
+
 // lines holds the logged lines.
 type lines chan string
 
