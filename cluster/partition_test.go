@@ -264,6 +264,27 @@ func testIdlePartitionsHoldLittle(t *testing.T) {
 	}
 }
 
+// A node's memory must follow its keys, and not the number of slots and databases.
+func TestEmptyNodeHoldsLittle(t *testing.T) { synctest.Test(t, testEmptyNodeHoldsLittle) }
+
+func testEmptyNodeHoldsLittle(t *testing.T) {
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	before := heap()
+	b := start(t, newHeldStore(), nil, 0)
+	defer b.node.Close()
+	b.run(mustCall(b, "a"))
+	held := heap() - before
+	t.Logf("a node with one key and %d partitions holds %d KiB", len(b.node.partitions), held>>10)
+	if held > 4<<20 {
+		t.Error("more than 4 MiB")
+	}
+}
+
 // void is Links that lose all messages, and report that no other node can be asked for the permission to write.
 type void struct{ nobody }
 

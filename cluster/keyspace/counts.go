@@ -19,12 +19,35 @@ type Counts struct {
 	keys      [object.DBCount]atomic.Int64
 	expires   [object.DBCount]atomic.Int64
 	bytes     [object.DBCount]atomic.Int64
-	slots     [object.DBCount][object.SlotCount]slotCounts
+	tables    [object.DBCount]atomic.Pointer[slotTable] // nil until the database has had a key
 	uncounted atomic.Bool
 	unsized   atomic.Bool
 
 	undigested atomic.Bool
 	history    history
+}
+
+// slotTable has the counts of one database. It takes 384 KB, and most clusters use only one of their databases.
+type slotTable [object.SlotCount]slotCounts
+
+// noKeys stands in for the table of a database that has had no key. Nothing writes to it, so its pages take no memory.
+var noKeys slotTable
+
+// table returns the counts of a database for reading.
+func (c *Counts) table(db uint8) *slotTable {
+	if t := c.tables[db].Load(); t != nil {
+		return t
+	}
+	return &noKeys
+}
+
+// toChange returns the counts of a database in a slot for writing.
+func (c *Counts) toChange(slot object.Slot, db uint8) *slotCounts {
+	t := &c.tables[db]
+	if t.Load() == nil {
+		t.CompareAndSwap(nil, new(slotTable))
+	}
+	return &t.Load()[slot]
 }
 
 type slotCounts struct {
@@ -48,20 +71,23 @@ func (t Tally) Minus(u Tally) Tally {
 
 // In returns the counts of a database in a slot.
 func (c *Counts) In(slot object.Slot, db uint8) Tally {
-	s := &c.slots[db][slot]
+	s := &c.table(db)[slot]
 	return Tally{int64(s.keys.Load()), int64(s.expires.Load()), s.bytes.Load()}
 }
 
 // Prefetch says that the counts of a database in a slot may change soon.
 func (c *Counts) Prefetch(slot object.Slot, db uint8) {
-	if int(db) < len(c.slots) {
-		prefetch.Of(&c.slots[db][slot])
+	if int(db) < len(c.tables) {
+		prefetch.Of(&c.table(db)[slot])
 	}
 }
 
 // Add adds to the counts of a database in a slot.
 func (c *Counts) Add(slot object.Slot, db uint8, t Tally) {
-	s := &c.slots[db][slot]
+	if t == (Tally{}) {
+		return
+	}
+	s := c.toChange(slot, db)
 	if t.Keys != 0 {
 		c.keys[db].Add(t.Keys)
 		s.keys.Add(int32(t.Keys))
@@ -90,7 +116,7 @@ func (c *Counts) AddName(key []byte, stored bool) {
 }
 
 // Digest returns the sum of the key hashes of a database in a slot.
-func (c *Counts) Digest(slot object.Slot, db uint8) uint64 { return c.slots[db][slot].digest.Load() }
+func (c *Counts) Digest(slot object.Slot, db uint8) uint64 { return c.table(db)[slot].digest.Load() }
 
 // Replace sets the counts and the digest of a database in a slot. A census that follows the slot sees each change of the digest.
 func (c *Counts) Replace(slot object.Slot, db uint8, t Tally, digest uint64) {
@@ -106,15 +132,15 @@ func (c *Counts) Replace(slot object.Slot, db uint8, t Tally, digest uint64) {
 
 // SetDigest replaces the sum of the key hashes of a database in a slot.
 func (c *Counts) SetDigest(slot object.Slot, db uint8, digest uint64) {
-	if s := &c.slots[db][slot]; s.digest.Load() != digest { // the pages of an unused database stay untouched
-		s.digest.Store(digest)
+	if c.Digest(slot, db) != digest {
+		c.toChange(slot, db).digest.Store(digest)
 	}
 }
 
 // Digested reports whether the digests include all keys.
 func (c *Counts) Digested() bool { return !c.undigested.Load() }
 
-func (c *Counts) stateOf(db uint8, s slotRange) state { return sumOf(c.slots[db][s.first:s.end]) }
+func (c *Counts) stateOf(db uint8, s slotRange) state { return sumOf(c.table(db)[s.first:s.end]) }
 
 func sumOf(slots []slotCounts) (sum state) {
 	for i := range slots {
@@ -192,7 +218,7 @@ func (c *Counts) Save() []byte {
 			if b = binary.AppendVarint(b, t.Keys); t.Keys != 0 {
 				b = binary.AppendVarint(binary.AppendVarint(b, t.Expires), t.Bytes)
 				if c.Digested() {
-					b = binary.AppendVarint(b, int64(c.slots[db][slot].digest.Load()))
+					b = binary.AppendVarint(b, int64(c.Digest(slot, db)))
 				}
 			}
 		}

@@ -168,7 +168,7 @@ func (k *Keyspace) nodes(r view, scope Scope) []object.NodeID {
 
 // slotSizes returns the sum of the keys that a node stores in the slots of which it is the primary, and their number in each of these slots.
 func (k *Keyspace) slotSizes(r view, node object.NodeID, db uint8) (sum int64, slots iter.Seq2[uint64, int64], err error) {
-	counts := &k.o.Counts.slots[db]
+	counts := k.o.Counts.table(db)
 	if node != k.o.ID {
 		if counts, err = k.askCounts(node, db); err != nil {
 			return 0, nil, err

@@ -54,12 +54,12 @@ func (k *Keyspace) answerCounts(_ object.NodeID, body []byte) (out []byte, err e
 }
 
 // askCounts returns the number of keys that another node stores in each slot.
-func (k *Keyspace) askCounts(node object.NodeID, db uint8) (*[object.SlotCount]slotCounts, error) {
+func (k *Keyspace) askCounts(node object.NodeID, db uint8) (*slotTable, error) {
 	body, err := k.ask(node, ask.Counts, []byte{db})
 	if err != nil {
 		return nil, err
 	}
-	counts := new([object.SlotCount]slotCounts)
+	counts := new(slotTable)
 	for ; len(body) > 0; body = body[slotCountLen:] {
 		if len(body) < slotCountLen || binary.BigEndian.Uint16(body) >= object.SlotCount {
 			return nil, ask.ErrMalformed

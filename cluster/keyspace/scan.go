@@ -50,7 +50,7 @@ func (s *scan) skips(slot uint64) bool {
 	return counts.Complete() && s.counted(slot) == 0 && !s.o.Lost(object.Slot(slot)) || s.gaps.has(slot)
 }
 
-func (s *scan) counted(slot uint64) int { return int(s.o.Counts.slots[s.db][slot].keys.Load()) }
+func (s *scan) counted(slot uint64) int { return int(s.o.Counts.table(s.db)[slot].keys.Load()) }
 
 // local scans the keys that this node stores from cursor on, up to slot end, which is excluded. next is 0 only behind the last slot.
 func (s *scan) local(cursor, end uint64) (next uint64, err error) {
