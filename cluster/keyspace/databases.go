@@ -31,22 +31,43 @@ func (k *Keyspace) DatabasesAnywhere() [object.DBCount]Database {
 	return all
 }
 
-// otherReplicas returns the live replicas of the partitions that this node lacks. It takes those of the node's datacenter if there are any.
+// otherReplicas returns the live replicas of the partitions that this node lacks.
 func (k *Keyspace) otherReplicas() []object.NodeID {
-	v, self := k.view(), ring.NodeID(k.o.ID)
+	r, known := k.o.Ring(), k.complement.Load()
+	if known == nil || known.ring != r {
+		known = complementOf(r, ring.NodeID(k.o.ID))
+		k.complement.Store(known)
+	}
+	return slices.DeleteFunc(slices.Clone(known.nodes), func(id object.NodeID) bool { return !k.o.Alive(id) })
+}
+
+// complement has the replicas of the partitions that a node lacks in one ring.
+type complement struct {
+	ring  *ring.Ring
+	nodes []object.NodeID
+}
+
+// complementOf takes the replicas in the node's datacenter if a partition has any.
+func complementOf(r *ring.Ring, self ring.NodeID) *complement {
 	wanted := make(map[ring.NodeID]bool)
-	for p := range ring.Partition(v.Partitions()) {
-		list := v.PreferenceList(p)
+	for p := range ring.Partition(r.Partitions()) {
+		list := r.PreferenceList(p)
 		if slices.Contains(list, self) {
 			continue
 		}
-		near := func(id ring.NodeID) bool { return v.DC(id) == v.DC(self) }
+		near := func(id ring.NodeID) bool { return r.DC(id) == r.DC(self) }
 		anyNear := slices.ContainsFunc(list, near)
 		for _, id := range list {
 			wanted[id] = wanted[id] || !anyNear || near(id)
 		}
 	}
-	return slices.DeleteFunc(v.alive, func(id object.NodeID) bool { return !wanted[ring.NodeID(id)] })
+	c := &complement{ring: r}
+	for _, m := range r.Members() {
+		if wanted[m.ID] {
+			c.nodes = append(c.nodes, object.NodeID(m.ID))
+		}
+	}
+	return c
 }
 
 func (k *Keyspace) answerDatabases(from object.NodeID, h wire.Header, _ []byte) {

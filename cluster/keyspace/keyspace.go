@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -71,6 +72,8 @@ type Options struct {
 type Keyspace struct {
 	o     Options
 	scans scanLog
+
+	complement atomic.Pointer[complement] // by the ring of the latest INFO
 }
 
 // New returns the keyspace of a node, and registers its answers to other nodes.
