@@ -15,6 +15,9 @@ import (
 const (
 	// leastLimit is the shortest silence that makes a peer overdue.
 	leastLimit = 24 * dynamo.Millisecond
+	// longestUnprobed is the silence after which a peer is probed even if the other peers are as silent. Otherwise a question to all
+	// peers that needs no reply would look like a slow cluster, and keep the ticker running.
+	longestUnprobed = 2 * leastLimit
 	// tolerance is how many times the usual delay a silence may last.
 	tolerance = 3
 	// A peer stays late for firstHold. Each relapse within relapseWithin of the end doubles that, up to longestHold.
@@ -259,12 +262,14 @@ func (d *Detector) isOverdue(p *peer, now dynamo.Time) bool {
 		return false
 	}
 	limit, silence := max(leastLimit, tolerance*d.usualDelay(p, now)), d.silence(p, now)
+	if silence >= min(limit/2, longestUnprobed) {
+		d.probe(p, now)
+	}
 	if silence < limit/2 {
 		return false
 	}
-	d.probe(p, now)
 	witnessed := d.witnessed(p, now)
-	return witnessed && p.probedAt != 0 && now-p.probedAt-d.o.Distance(p.id) >= limit/2 && p.handling.Load() == 0 && !d.o.Busy(p.id)
+	return witnessed && silence >= limit && p.probedAt != 0 && now-p.probedAt-d.o.Distance(p.id) >= limit/2 && p.handling.Load() == 0 && !d.o.Busy(p.id)
 }
 
 // usualDelay returns this node's own lag, or the median delay of the other peers if that is more.

@@ -23,12 +23,13 @@ type world struct {
 	busy     bool
 	due      [3][]dynamo.Time
 	probes   int
+	needs    int // calls of NeedTick
 }
 
 func newWorld() *world {
 	w := &world{now: 1000 * ms}
 	w.Detector = New(Options{
-		NeedTick:  func() {},
+		NeedTick:  func() { w.needs++ },
 		Probe:     func(to object.NodeID) bool { w.probes++; w.owe(to); return true },
 		Witnesses: func() []object.NodeID { return []object.NodeID{1, 2} },
 		Distance:  func(id object.NodeID) dynamo.Time { return w.distance[id] },
@@ -123,6 +124,21 @@ func TestPromptRepliesCostNoProbe(t *testing.T) {
 	}
 	if w.probes != 0 {
 		t.Errorf("%d probes", w.probes)
+	}
+}
+
+func TestRequestsWithoutRepliesLetTheTickerRest(t *testing.T) {
+	w := newWorld()
+	w.request(1)
+	w.request(2)
+	w.pass(2 * longestUnprobed)
+	w.needs = 0
+	if w.pass(2 * peakLasts); w.needs != 0 || w.probes != 2 || w.Verdicts() != 0 {
+		t.Errorf("%d more ticks were needed, after %d probes and %d verdicts", w.needs, w.probes, w.Verdicts())
+	}
+	w.frozen[1] = true
+	if w.pass(32*ms, 1); !w.Overdue(1) {
+		t.Error("the missing replies of the other peer hide a frozen peer")
 	}
 }
 
