@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 const (
@@ -98,8 +99,9 @@ func (t *Ticker) beginRest(now dynamo.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.last = now
-	t.restsUntil.Store(int64(now) + int64(maxInterval))
-	t.timer.Reset(maxInterval)
+	rest := max(sleep.UntilTick(maxInterval), MinInterval)
+	t.restsUntil.Store(int64(now) + int64(rest))
+	t.timer.Reset(rest)
 }
 
 // Run calls tick until ctx ends, except while the node is standalone. tick must not wait for a partition or for the disk, because all

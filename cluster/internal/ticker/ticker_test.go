@@ -38,7 +38,9 @@ func TestTickerRests(t *testing.T) {
 
 // TestTickerVisitsOnlyTimers: a partition stays armed, and ends each new rest in time, for as long as it has a timer. Its timer is not
 // read before it can be due.
-func TestTickerVisitsOnlyTimers(t *testing.T) {
+func TestTickerVisitsOnlyTimers(t *testing.T) { synctest.Test(t, testTickerVisitsOnlyTimers) }
+
+func testTickerVisitsOnlyTimers(t *testing.T) {
 	var timers [128]dynamo.Time
 	read := false
 	tk := New(view.New(view.Options{}), len(timers), func(i int) dynamo.Time { read = true; return timers[i] })

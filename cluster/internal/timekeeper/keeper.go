@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
 // Keeper runs the polls of a node's Agreement, and answers those of other members.
@@ -65,8 +66,6 @@ func (k *Keeper) answer(from object.NodeID, h wire.Header, body []byte) {
 func (k *Keeper) Run(ctx context.Context) {
 	setReady := sync.OnceFunc(func() { close(k.ready) })
 	defer setReady()
-	tick := time.NewTicker(Interval)
-	defer tick.Stop()
 	for {
 		if locked(k, (*Agreement).Ready) {
 			setReady()
@@ -75,7 +74,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-sleep.Tick(Interval):
 		}
 		if locked(k, (*Agreement).Due) {
 			k.decide(ctx)
