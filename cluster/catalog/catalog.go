@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/rondokv/rondo/internal/stdx/longlock"
 )
 
 // MaxBytes limits the names and values of all records, tombstones included. Change refuses to grow a catalog beyond it. Records from
@@ -47,7 +49,7 @@ type Catalog struct {
 	lock       lock
 	deletions  deletions
 
-	changing sync.Mutex // held during a change, so that this node has one turn at a time
+	changing longlock.Mutex // held during a change, so that this node has one turn at a time
 
 	storing  sync.Mutex // held from reading current until its successor is saved and applied
 	watchers []func(*Snapshot)

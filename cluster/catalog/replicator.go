@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/stdx/longlock"
 )
 
 // Cluster is how a catalog reaches the other members. Its methods are called concurrently.
@@ -42,8 +42,8 @@ type Replicator struct {
 	informed atomic.Bool
 	owners   atomic.Pointer[owners] // the last result of ownersIn
 
-	mu     sync.Mutex // held during a round: callers wait for its result anyway
-	result outcome    // of the last round
+	mu     longlock.Mutex // held during a round: callers wait for its result anyway
+	result outcome        // of the last round
 }
 
 // outcome is the result of a round.

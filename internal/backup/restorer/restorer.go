@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/stdx/longlock"
 )
 
 // Options are the parts of a node that a Restorer uses.
@@ -52,7 +53,7 @@ type Restorer struct {
 	o       Options
 	restart sync.Once
 
-	steps   sync.Mutex // held during a step; guards the next three fields
+	steps   longlock.Mutex // held during a step; guards the next three fields
 	cancel  context.CancelFunc
 	working sync.WaitGroup
 	closed  bool

@@ -22,6 +22,7 @@ import (
 	"github.com/rondokv/rondo/internal/backup/archive"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/internal/stdx/longlock"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -107,7 +108,7 @@ type Archive struct {
 	wake     chan struct{} // the setting has changed
 	backedUp chan struct{} // see BackedUp
 
-	uploading sync.Mutex             // gives the segments their order, and guards the next three fields
+	uploading longlock.Mutex         // gives the segments their order, and guards the next three fields
 	repo      *repository.Repository // nil until it was opened
 	reporter  *repository.Reporter
 	rival     object.HLC // the observed time in the first live report of another process; archive.Forever once that report has changed

@@ -160,8 +160,11 @@ func (d *Dir) cut(name string) (rest string, inside bool) {
 	return rest, err == nil && filepath.IsLocal(rest)
 }
 
-// Anchor returns a name of the open directory that is valid until Close. Prefer Do.
+// Anchor returns a name of the open directory that is valid until Close. Prefer Do. A nil Dir has an empty anchor.
 func (d *Dir) Anchor() string {
+	if d == nil {
+		return ""
+	}
 	if d.anchor == "" {
 		return d.self.path
 	}
