@@ -1,0 +1,167 @@
+package whole
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+//lint:global a flag of the test binary
+var showHistory = flag.Bool("history", false, "print the history of each story, also if it passes")
+
+const (
+	// keptLines is how many lines of history are printed at least, counted back from the first failure.
+	keptLines = 20_000
+	// keptFailures is how many failures are printed.
+	keptFailures = 20
+)
+
+// history is what has happened in a story.
+type history struct {
+	seed uint64
+
+	mu       sync.Mutex
+	began    time.Time
+	ended    bool
+	lines    []string // commands, logs and events, until the first failure
+	events   []string
+	failures []string
+	warnings map[string]int
+}
+
+func newHistory(seed uint64) *history { return &history{seed: seed, warnings: map[string]int{}} }
+
+func (h *history) begin() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.began = time.Now()
+}
+
+// end ignores all that follows, since nodes and clients complain when the cluster ends.
+func (h *history) end() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ended = true
+}
+
+// add appends a line to the history. It also passes the line to keep, unless that is nil.
+func (h *history) add(text string, keep func(line string)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.ended {
+		return
+	}
+	line := fmt.Sprintf("%10.4f %s", time.Since(h.began).Seconds(), text)
+	if len(h.lines) == 2*keptLines && !*showHistory {
+		h.lines = slices.Delete(h.lines, 0, keptLines)
+	}
+	if len(h.failures) == 0 || *showHistory {
+		h.lines = append(h.lines, line)
+	}
+	if keep != nil {
+		keep(line)
+	}
+}
+
+func (h *history) print(w io.Writer) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, _ = fmt.Fprintf(w, "History:\n%s\n\nFaults and events of seed %d:\n%s\n", strings.Join(h.lines, "\n"), h.seed, strings.Join(h.events, "\n"))
+}
+
+// report fails the test if the story has failed. REQUIRES: the story has ended.
+func (h *history) report(t *testing.T) {
+	if len(h.failures) > 0 || t.Failed() || *showHistory {
+		h.print(t.Output())
+	}
+	if n := len(h.failures); n > 0 {
+		t.Errorf("seed %d has %d failures:\n%s", h.seed, n, strings.Join(h.failures[:min(n, keptFailures)], "\n"))
+	}
+}
+
+// Recordf adds a line to the history, such as a command and its reply.
+func (c *Cluster) Recordf(format string, args ...any) {
+	c.history.add(fmt.Sprintf(format, args...), nil)
+}
+
+// Eventf adds a line to the history, and to the short list of faults and events.
+func (c *Cluster) Eventf(format string, args ...any) {
+	h := c.history
+	h.add(fmt.Sprintf(format, args...), func(line string) { h.events = append(h.events, line) })
+}
+
+// Failf fails the story, which goes on. Any goroutine may call it.
+func (c *Cluster) Failf(format string, args ...any) {
+	h := c.history
+	h.add("FAILURE: "+fmt.Sprintf(format, args...), func(line string) { h.failures = append(h.failures, line) })
+}
+
+// Check fails the story if err is not nil.
+func (c *Cluster) Check(err error) {
+	if err != nil {
+		c.Failf("%v", err)
+	}
+}
+
+// Fatalf fails the story and ends it. Only the story's own goroutine may call it.
+func (c *Cluster) Fatalf(format string, args ...any) {
+	c.Failf(format, args...)
+	c.t.FailNow()
+}
+
+func (c *Cluster) must(err error) {
+	if err != nil {
+		c.Fatalf("%v", err)
+	}
+}
+
+// TakeWarnings returns how often the nodes have logged each warning and error since the last call.
+func (c *Cluster) TakeWarnings() map[string]int {
+	h := c.history
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	taken := maps.Clone(h.warnings)
+	clear(h.warnings)
+	return taken
+}
+
+// logHandler adds the log of a process to the history.
+type logHandler struct {
+	process *process
+	attrs   []slog.Attr
+}
+
+func (l logHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelInfo && !l.process.abandoned.Load()
+}
+
+func (l logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return logHandler{l.process, slices.Concat(l.attrs, attrs)}
+}
+
+func (l logHandler) WithGroup(string) slog.Handler { return l }
+
+func (l logHandler) Handle(_ context.Context, r slog.Record) error {
+	m, text := l.process.machine, r.Level.String()+" "+r.Message
+	kind := text
+	r.AddAttrs(l.attrs...)
+	r.Attrs(func(a slog.Attr) bool {
+		text += " " + a.String()
+		return true
+	})
+	h := m.cluster.history
+	h.add(fmt.Sprintf("%s %.500s", m.Name, text), func(string) {
+		if r.Level >= slog.LevelWarn {
+			h.warnings[kind]++
+		}
+	})
+	return nil
+}

@@ -1,0 +1,111 @@
+package whole
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rondokv/rondo/internal/test/ledger"
+)
+
+// reconnectOdds makes a client change its node once in so many steps.
+const reconnectOdds = 100
+
+// Workload adds clients to a load, with Repeat, and checks, with AtEnd.
+type Workload func(*Load)
+
+// Load is the clients of some workloads. They judge each reply when it arrives.
+type Load struct {
+	*Cluster
+
+	nodes    []*Machine
+	stopping atomic.Bool
+	running  sync.WaitGroup
+	checks   []func(*Client)
+
+	mu      sync.Mutex
+	figures Figures
+}
+
+// Figures describe the steps of a load that have ended.
+type Figures struct {
+	Outcomes [ledger.Outcomes]int
+	Slowest  time.Duration
+}
+
+// Failed returns how many steps did not succeed.
+func (f Figures) Failed() (steps int) {
+	for _, n := range f.Outcomes[ledger.OK+1:] {
+		steps += n
+	}
+	return steps
+}
+
+func (f Figures) String() string {
+	var text strings.Builder
+	for outcome, n := range f.Outcomes {
+		if n > 0 {
+			_, _ = fmt.Fprintf(&text, "%d %s, ", n, ledger.Outcome(outcome))
+		}
+	}
+	return fmt.Sprintf("%sthe slowest took %s", &text, f.Slowest)
+}
+
+// StartLoad starts the clients of workloads on some nodes. With nil they use all machines, including later ones.
+// Loads that run at once need workloads with different keys.
+func (c *Cluster) StartLoad(nodes []*Machine, workloads ...Workload) *Load {
+	l := &Load{Cluster: c, nodes: nodes}
+	for _, add := range workloads {
+		add(l)
+	}
+	return l
+}
+
+// Repeat starts a client that runs a step again and again. The pauses between its steps are random, with a mean of pause.
+func (l *Load) Repeat(name string, pause time.Duration, step func(*Client) ledger.Outcome) {
+	client := l.NewClient(name, l.nodes...)
+	l.running.Add(1)
+	l.Go(func() {
+		defer l.running.Done()
+		defer client.Close()
+		for l.Sleep(time.Duration(1+client.Rand.Int64N(int64(2*pause)))) && !l.stopping.Load() {
+			if client.Rand.IntN(reconnectOdds) == 0 {
+				client.Close()
+			}
+			began := time.Now()
+			l.count(step(client), began)
+		}
+	})
+}
+
+func (l *Load) count(outcome ledger.Outcome, began time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.figures.Outcomes[outcome]++
+	l.figures.Slowest = max(l.figures.Slowest, time.Since(began))
+}
+
+// TakeFigures returns the figures since the last call.
+func (l *Load) TakeFigures() Figures {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	taken := l.figures
+	l.figures = Figures{}
+	return taken
+}
+
+// AtEnd adds a check that Finish runs in the story's own goroutine.
+func (l *Load) AtEnd(check func(*Client)) { l.checks = append(l.checks, check) }
+
+// Finish stops the clients, and runs the last checks. REQUIRES: the cluster is healthy.
+func (l *Load) Finish() {
+	l.stopping.Store(true)
+	l.running.Wait()
+	judge := l.NewClient("judge", l.Running()...)
+	defer judge.Close()
+	for _, check := range l.checks {
+		check(judge)
+	}
+}
