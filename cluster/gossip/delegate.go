@@ -55,6 +55,9 @@ func (d *delegate) MergeRemoteState([]byte, bool) {}
 
 // NotifyAlive refuses messages that this node cannot read, and late ones about an earlier life.
 func (d *delegate) NotifyAlive(n *memberlist.Node) error {
+	if d.repeats(n) {
+		return nil
+	}
 	id, a, err := readNode(n)
 	if err != nil {
 		return err
@@ -78,6 +81,15 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	return errNotAdmitted
 }
 
+// repeats reports whether the table already has what a message says. Each message arrives about as often as a node forwards it.
+func (d *delegate) repeats(n *memberlist.Node) bool {
+	id, ok := parseName(n.Name)
+	d.g.mu.Lock()
+	defer d.g.mu.Unlock()
+	e := d.g.table.entries[id]
+	return ok && e != nil && e.meta == string(n.Meta) && e.addr == n.Address()
+}
+
 var errNotAdmitted = errors.New("gossip: an earlier incarnation, or no room for another member")
 
 // NotifyJoin: a member came up.
@@ -92,7 +104,13 @@ func (d *delegate) rose(n *memberlist.Node) {
 		return
 	}
 	addr := n.Address()
-	d.g.change(func(now time.Time) bool { return d.g.table.rose(now, id, a, addr) })
+	d.g.change(func(now time.Time) bool {
+		taken := d.g.table.rose(now, id, a, addr)
+		if taken {
+			d.g.table.entries[id].meta = string(n.Meta)
+		}
+		return taken
+	})
 }
 
 // NotifyLeave: memberlist found a member dead, or heard that it leaves. The last meta bytes say which.

@@ -37,6 +37,7 @@ const (
 type entry struct {
 	id   object.NodeID
 	told announcement
+	meta string // the bytes of told
 	addr string // of its gossip, ip:port
 
 	swim    bool      // memberlist has it up

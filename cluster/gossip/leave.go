@@ -16,7 +16,8 @@ const leaveWait = 2 * time.Second
 var ErrClosed = errors.New("gossip: closed")
 
 // Leave announces that this node leaves, so that the others see it as Left and not as Dead. It returns when enough of them were
-// told to forward the news, or when ctx ends. Gossip goes on until Close, but this node does not come back in this incarnation.
+// told to forward the news, after 4 s at most, or when ctx ends. It fails if no packet could be sent. Gossip goes on until Close, but this
+// node does not come back in this incarnation.
 //
 // memberlist reports leaving and dying as the same event. So this node first sends a packet to every member and sets a flag in
 // its meta bytes, and only then tells memberlist. The flag alone is not enough: it stops spreading where memberlist's own message
@@ -56,14 +57,21 @@ func (g *Gossip) sayGoodbye(wait time.Duration) error {
 		return ErrClosed
 	}
 	msg := goodbye{g.id, g.incarnation}.appendTo(nil)
+	var unsent error
+	sent := false
 	for _, n := range g.ml.Members() {
 		if n.Name != nodeName(g.id) {
-			// Lost packets are what the meta bytes are for.
-			_ = g.ml.SendBestEffort(n, msg)
+			unsent = g.ml.SendBestEffort(n, msg) // lost packets are what the meta bytes are for
+			sent = sent || unsent == nil
 		}
 	}
-	// An error only says that no node took the message in time.
-	return errors.Join(g.ml.UpdateNode(wait), g.ml.Leave(wait))
+	// These errors only say that the last repeats of a message still wait behind other news, as after a change of a large ring.
+	_ = g.ml.UpdateNode(wait)
+	_ = g.ml.Leave(wait)
+	if sent {
+		return nil
+	}
+	return unsent
 }
 
 // Close stops at once and announces nothing; see Leave. It returns when the sockets are closed and all goroutines of this package
