@@ -62,8 +62,9 @@
 // A peer found down by silence is dialed anew, since TCP itself would take long to notice the end of a cut. A peer that connects
 // with another incarnation counts as having gone down and up, even if no node noticed.
 //
-// At most one ping is under way. The next one goes DownAfter/4 after the last with traffic, and IdlePing after it without. One watch
-// serves all links. Reads and writes have no deadlines, since a stuck writer shows in a ping without an answer.
+// At most one ping is under way. The next one goes DownAfter/4 after the last with traffic, and IdlePing after it without. After
+// half of IdlePing it goes along with a pong, so an idle link needs three writes for its two pings.
+// One watch serves all links. Reads and writes have no deadlines, since a stuck writer shows in a ping without an answer.
 //
 // Load must not look like a failure, so a late pong is excused in these cases:
 //

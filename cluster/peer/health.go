@@ -57,9 +57,7 @@ func (k *link) check(now, late, lag time.Duration) (report func()) {
 			out = k.out
 		}
 	case since >= limits.IdlePing, k.traffic && since >= limits.busyPing():
-		if !k.traffic && !k.writing && k.queue.empty() {
-			k.queue.trim()
-		}
+		k.trimLocked()
 		k.pingLocked(now)
 		k.wakeLocked()
 	}
@@ -68,6 +66,13 @@ func (k *link) check(now, late, lag time.Duration) (report func()) {
 	k.loseOut(out)
 	k.loseIn(in)
 	return report
+}
+
+// trimLocked frees the buffers of a link without traffic.
+func (k *link) trimLocked() {
+	if !k.traffic && !k.writing && k.queue.empty() {
+		k.queue.trim()
+	}
 }
 
 // silentLocked reports whether the ping has gone unanswered for too long. Each progress report begins the wait anew. If bytes
@@ -149,8 +154,16 @@ func (k *link) pinged(h *half, n uint64) {
 	case k.out == nil:
 		k.owed, k.owes = n, true
 	default:
+		now := k.links.now()
+		joins := !k.ping.open && now-k.ping.at >= k.links.limits.IdlePing/2
+		if joins {
+			k.trimLocked()
+		}
 		k.queue.control(kindPong, beat(n))
-		k.out.pongAt = k.links.now()
+		k.out.pongAt = now
+		if joins { // one write carries both, and the two nodes stay in step
+			k.pingLocked(now)
+		}
 		k.wakeLocked()
 	}
 }

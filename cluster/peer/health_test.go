@@ -78,6 +78,23 @@ func TestIdleLinksStayUp(t *testing.T) {
 	})
 }
 
+func TestIdlePingGoesWithAPong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := inMemory(t, 2, Limits{})
+		time.Sleep(700 * time.Millisecond)
+		k := (*nodes[0].links.links.Load())[2]
+		k.mu.Lock()
+		k.ping.at -= 600 * time.Millisecond // the two nodes are out of step
+		k.mu.Unlock()
+		writes := func() uint64 { return nodes[0].links.Stats()[0].Writes + nodes[1].links.Stats()[0].Writes }
+		before := writes()
+		time.Sleep(200 * time.Second)
+		if got := writes() - before; got > 310 {
+			t.Errorf("%d writes in 100 rounds", got)
+		}
+	})
+}
+
 func TestConnectionsThatAreMadeAnewAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net, nodes := inMemory(t, 2, Limits{})
