@@ -42,12 +42,12 @@ func (m *Machine) lookAround(now Time) {
 	if len(p.fullReceivers(m.doc)) == 0 {
 		m.automatic.flowed = now
 	}
-	key := ""
+	var key []byte
 	for _, c := range m.wanted(now) {
-		key += fmt.Sprintf("%v %d %d;", c.Kind, c.ID, c.Member.ID)
+		key = fmt.Appendf(key, "%v %d %d;", c.Kind, c.ID, c.Member.ID)
 	}
-	if a := &m.automatic; a.key != key {
-		a.key, a.since = key, now
+	if a := &m.automatic; a.key != string(key) {
+		a.key, a.since = string(key), now
 	}
 }
 
