@@ -7,15 +7,30 @@ import (
 	"os"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/internal/stdx/detach"
 	"github.com/rondokv/rondo/internal/stdx/pinned"
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // DirOf returns the directory that a store has opened and locked. Other code must reach its files there through Dir.Do, since the path may
 // lead to another disk by now. It is nil for a store with Options.FS. The store closes it.
 func DirOf(s *Store) *pinned.Dir { return s.home }
+
+// WriteNote leaves a text file for operators in the directory of an open store, and returns when the file is durable.
+func WriteNote(s *Store, name, text string) error {
+	fs := s.opts.FS
+	path := fs.PathJoin(s.dir, name)
+	f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write([]byte(text))
+	return errors.Join(err, f.Sync(), f.Close(), statefile.SyncDirIn(fs.OpenDir, s.dir))
+}
 
 // pinDir opens a data directory, and makes it if it is missing.
 func pinDir(dir string) (*pinned.Dir, error) {
