@@ -12,6 +12,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"github.com/rondokv/rondo/internal/test/ledger"
+	"github.com/rondokv/rondo/internal/test/whole/network"
 )
 
 const (
@@ -48,11 +49,14 @@ type Client struct {
 	Port uint16
 	// ReplyLimit is how long the client waits for a reply; 0: without a limit. It applies from the next connection.
 	ReplyLimit time.Duration
+	// Wrap may put a filter before each new connection.
+	Wrap func(net.Conn) net.Conn
 
 	cluster *Cluster
 	name    string
 	nodes   []*Machine
 	node    *Machine // of the latest connection
+	socket  net.Conn
 	conn    redis.Conn
 }
 
@@ -78,6 +82,10 @@ func (c *Client) Conn() (redis.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.socket = conn
+	if c.Wrap != nil {
+		conn = c.Wrap(conn)
+	}
 	c.conn = redis.NewConn(conn, c.ReplyLimit, c.ReplyLimit)
 	return c.conn, nil
 }
@@ -90,12 +98,41 @@ func (c *Client) Close() {
 	}
 }
 
+// CloseWrite closes the sending side of the connection. A node cannot tell that from a close, but its replies still arrive.
+// Another goroutine may call it while Do waits. REQUIRES: the client is connected.
+func (c *Client) CloseWrite() {
+	socket := c.socket
+	if secure, ok := socket.(*tls.Conn); ok {
+		socket = secure.NetConn()
+	}
+	_ = socket.(*network.Conn).CloseWrite() // it cannot fail
+}
+
 // Do sends a command once. The story fails at an error that no fault explains.
 func (c *Client) Do(command string, args ...any) (reply any, outcome ledger.Outcome) {
+	return c.exchange(command, args, func(conn redis.Conn) (any, error) { return conn.Do(command, args...) })
+}
+
+// Multi is like Do, for a transaction. Each command begins with its name. The reply is that of EXEC.
+func (c *Client) Multi(commands ...[]any) (reply any, outcome ledger.Outcome) {
+	return c.exchange("MULTI", fmt.Sprint(commands), func(conn redis.Conn) (any, error) {
+		err := conn.Send("MULTI")
+		for _, command := range commands {
+			err = errors.Join(err, conn.Send(Text(command[0]), command[1:]...))
+		}
+		if err != nil {
+			return nil, err
+		}
+		return conn.Do("EXEC")
+	})
+}
+
+// exchange runs send on the connection, and adds the result to the history.
+func (c *Client) exchange(command string, args any, send func(redis.Conn) (any, error)) (reply any, outcome ledger.Outcome) {
 	conn, err := c.Conn()
 	began := time.Now()
 	if err == nil {
-		reply, err = conn.Do(command, args...)
+		reply, err = send(conn)
 	}
 	refusal, replied := errors.AsType[redis.Error](err)
 	switch {

@@ -23,10 +23,12 @@ type Load struct {
 	nodes    []*Machine
 	stopping atomic.Bool
 	running  sync.WaitGroup
+	thinning atomic.Int64
 	checks   []func(*Client)
 
-	mu      sync.Mutex
-	figures Figures
+	mu       sync.Mutex
+	figures  Figures
+	troubles []trouble
 }
 
 // Figures describe the steps of a load that have ended.
@@ -57,6 +59,7 @@ func (f Figures) String() string {
 // Loads that run at once need workloads with different keys.
 func (c *Cluster) StartLoad(nodes []*Machine, workloads ...Workload) *Load {
 	l := &Load{Cluster: c, nodes: nodes}
+	l.Disturb(Anywhere)
 	for _, add := range workloads {
 		add(l)
 	}
@@ -71,14 +74,27 @@ func (l *Load) Repeat(name string, pause time.Duration, step func(*Client) ledge
 		defer l.running.Done()
 		defer client.Close()
 		for l.Sleep(time.Duration(1+client.Rand.Int64N(int64(2*pause)))) && !l.stopping.Load() {
+			if n := l.thinning.Load(); n > 1 && client.Rand.Int64N(n) > 0 {
+				continue
+			}
 			if client.Rand.IntN(reconnectOdds) == 0 {
 				client.Close()
 			}
 			began := time.Now()
-			l.count(step(client), began)
+			outcome := step(client)
+			l.count(outcome, began)
+			if isErrorReply(outcome) && l.calmSince(began) {
+				l.Failf("a step of %s has ended with %q in a healthy cluster", name, outcome)
+			}
 		}
 	})
 }
+
+// isErrorReply leaves out the failures of connections, since a client may also try a node that has left or has restarted.
+func isErrorReply(o ledger.Outcome) bool { return o == ledger.Refused || o == ledger.Timeout }
+
+// Thin makes the clients run only one of n steps, so that a long wait takes little CPU time. 1 restores their rate.
+func (l *Load) Thin(n int) { l.thinning.Store(int64(n)) }
 
 func (l *Load) count(outcome ledger.Outcome, began time.Time) {
 	l.mu.Lock()
@@ -107,5 +123,6 @@ func (l *Load) Finish() {
 	defer judge.Close()
 	for _, check := range l.checks {
 		check(judge)
+		judge.Close() // a check may have changed the connection
 	}
 }
