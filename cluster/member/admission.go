@@ -114,7 +114,7 @@ func (m *Membership) waitsFor(replace string) string {
 
 var errNobody = errors.New("no member can be reached")
 
-// secret asks the members for the cluster's secret, one after the other, until one answers.
+// secret asks the members for the cluster's secret, one after the other, until one answers. Some may not have the new ring yet.
 func (m *Membership) secret() (secret object.Secret, from object.NodeID, err error) {
 	err = errNobody
 	for _, p := range m.peers(m.gossip.View()) {
@@ -124,7 +124,9 @@ func (m *Membership) secret() (secret object.Secret, from object.NodeID, err err
 		if secret, err = m.entry.Secret(p.ID); err == nil {
 			return secret, p.ID, nil
 		}
-		m.log.Warn("a member does not admit this node yet", "node", HexID(p.ID), "error", err)
+	}
+	if !errors.Is(err, errNobody) {
+		m.log.Warn("no member admits this node yet", "error", err)
 	}
 	return object.Secret{}, 0, err
 }
