@@ -190,6 +190,12 @@ func testStandalone(t *testing.T, b browser) {
 		b.do("scene", fmt.Sprint("nodes-", size.nodes, "-selected"))
 		b.clean()
 	}
+	b.do("openLarge", consoleOf(n), 100, 1024)
+	b.see("#ring .label.bad", "zone-b · 0 of 33 up")
+	b.want("3", "count", "#ring .label")
+	b.see("#nodes tbody tr:first-child", "rondo-9")
+	b.do("scene", "nodes-100")
+	b.clean()
 
 	// The browser resolves node.test to this machine, but treats it as the name of another.
 	b.do("open", strings.Replace(consoleOf(n), "127.0.0.1", "node.test", 1))

@@ -26,14 +26,14 @@ export function chord([outer, from], [inner, to], hub) {
 
 // arrange gives each node an arc with the partitions of which it is the first owner. The order of partition numbers would scatter
 // every node around the circle. Within an arc, partitions that look alike are neighbours.
-export function arrange({ members, partitions }) {
+export function arrange({ members, racks, partitions }) {
   const byFirst = Map.groupBy(partitions, (p) => p.owners[0]);
   const gap = members.length > 1 ? Math.min(0.008, 0.12 / members.length) : 0;
   const leastSize = partitions.length / Math.max(8, 1.25 * members.length);
   const sizeOf = (node) => Math.max(byFirst.get(node)?.length ?? 0, leastSize);
   const unit = (1 - gap * members.length) / members.reduce((sum, node) => sum + sizeOf(node), 0);
   let at = gap / 2;
-  return members.map((node) => {
+  return (racks?.flatMap((r) => r.nodes) ?? members).map((node) => {
     const [from, size] = [at, sizeOf(node) * unit];
     at += size + gap;
     const own = (byFirst.get(node) ?? []).map((p) => ({ ...p, look: lookOf(p) })).sort((a, b) => (a.look < b.look ? -1 : a.look > b.look ? 1 : 0));

@@ -2,6 +2,8 @@
 
 // With more nodes than colours, all nodes share one colour and are told apart by their numbers.
 export const colours = 6;
+// With more nodes, their numbers do not fit around the ring. It then shows the nodes by rack.
+const labelledNodes = 40;
 
 export function modelOf({ ring, nodes: list, placement }) {
   const seen = new Map((list.nodes ?? []).map((n) => [n.id, n]));
@@ -27,7 +29,13 @@ export function modelOf({ ring, nodes: list, placement }) {
     for (const n of p.losers) n.loses = (n.loses ?? 0) + 1;
   }
   const waiting = others.map((n) => nodeOf(n, { waiting: true })).sort(byName);
-  return { ring, members, waiting, byId, partitions, self: [...members, ...waiting].find((n) => n.id === list.self) };
+  return { ring, members, racks: members.length > labelledNodes ? racksOf(members) : null, waiting, byId, partitions, self: [...members, ...waiting].find((n) => n.id === list.self) };
+}
+
+function racksOf(members) {
+  return [...Map.groupBy(members, (n) => [n.dc, n.rack].filter(Boolean).join("/"))]
+    .map(([name, nodes]) => ({ name, nodes, up: nodes.filter((n) => n.alive).length }))
+    .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
 
 function partitionOf(id, owners, next, stage, loading) {

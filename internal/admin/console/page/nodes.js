@@ -8,12 +8,14 @@ import { badge, foot, state, table } from "./parts.js";
 const visibleRows = 6;
 // As in the alert RondoOverloaded.
 const longWaitMs = 100;
-const urgency = ["bad", "warn", "busy", "good"];
+const urgency = ["bad", "warn", "rack", "busy", "good"];
 
-export function showNodes({ ring, members, waiting }, { latest }, selected) {
+export function showNodes({ ring, members, racks, waiting }, { latest }, selected) {
   const figures = (node) => latest.nodes.get(node.id) ?? {};
   const rows = [...members, ...waiting];
-  const rank = (node) => 2 * urgency.indexOf(conditionOf(node)[0]) + (node.otherVersion ? 0 : 1);
+  // The nodes of a rack that is down must not hide a fault in another rack.
+  const inDownRack = new Set(racks?.filter((r) => r.up === 0 && r.nodes.length > 1).flatMap((r) => r.nodes));
+  const rank = (node) => 2 * urgency.indexOf(inDownRack.has(node) ? "rack" : conditionOf(node)[0]) + (node.otherVersion ? 0 : 1);
   if (rows.length > visibleRows) rows.sort((a, b) => rank(a) - rank(b));
 
   const mixed = members.some((n) => n.otherVersion);

@@ -11,7 +11,7 @@ const leastBand = 0.003; // in turns, so that one partition without a quorum can
 
 // showRing draws the ring. selected is the id of a node to emphasise, and marked is the number of a partition to point at.
 export function showRing(model, selected, marked) {
-  const { ring, partitions } = model;
+  const { ring, racks, partitions } = model;
   const arcs = arrange(model);
   const copies = partitions.reduce((most, p) => Math.max(most, p.owners.length), 1);
   const legend = legendOf(partitions);
@@ -21,7 +21,8 @@ export function showRing(model, selected, marked) {
     svg("svg", { class: "dial", viewBox: "-212 -212 424 424", role: "img", "aria-label": summary },
       svg("defs", {}, svg("pattern", { id: "hatch", width: 5, height: 5, patternUnits: "userSpaceOnUse", patternTransform: "rotate(45)" },
         svg("rect", { width: 5, height: 5 }), svg("path", { d: "M2.5 0v5" }))),
-      svg("g", {}, arcs.map((a) => svg("g", {}, label(a), bands(a), tracks(a, copies, selected)))),
+      svg("g", {}, arcs.map((a) => svg("g", {}, !racks && label(a), bands(a), tracks(a, copies, selected)))),
+      racks?.map((rack, i) => rackLabel(rack, i, arcs.filter((a) => rack.nodes.includes(a.node)))),
       svg("g", {}, arrows(arcs, partitions)),
       hub(partitions, copies),
       pins(arcs, copies, marked)),
@@ -74,9 +75,29 @@ function label({ node, from, to, middle }) {
   const remark = tone !== "good" ? condition.toLowerCase() : node.otherVersion && versionOf(node);
   const brief = `${node.number}${!node.alive ? "×" : tone === "warn" ? "!" : node.otherVersion ? "*" : ""}`;
   const texts = remark ? [`${node.name} · ${remark}`, `${node.number} · ${remark}`] : [node.name];
-  const fitting = texts.find((text) => text.length * letterWidth < Math.min(to - from, 0.4) * 2 * Math.PI * radius.label);
   const attributes = { class: ["label", tone === "good" && node.otherVersion ? "warn" : tone], "data-node": node.id };
   const title = svg("title", {}, `${node.name}: ${condition.toLowerCase()}, ${versionOf(node)}`);
+  return textAlong({ from, to, middle }, { id: `label-${node.number}`, attributes, title, texts, brief });
+}
+
+// rackLabel names a rack along the arcs of its nodes, and marks where the rack begins.
+function rackLabel({ name, nodes, up }, number, arcs) {
+  const [from, to] = [arcs[0].from, arcs.at(-1).to];
+  const faults = nodes.filter((n) => conditionOf(n)[0] === "warn" && n.alive).length;
+  const count = `${up} of ${nodes.length} up`;
+  const named = [name, count].filter(Boolean).join(" · ");
+  const brief = up < nodes.length ? "×" : faults > 0 ? "!" : "";
+  const texts = [faults > 0 && `${named}, ${faults} with a fault`, named, name && name + brief].filter(Boolean);
+  const attributes = { class: ["label", up < nodes.length ? "bad" : faults > 0 ? "warn" : "good"] };
+  return [
+    svg("path", { class: "border", d: `M${point(radius.health + 5, from)}L${point(radius.label + 8, from)}` }),
+    textAlong({ from, to, middle: (from + to) / 2 }, { id: `rack-${number}`, attributes, title: svg("title", {}, texts[0]), texts, brief }),
+  ];
+}
+
+// textAlong writes the first text that fits along an arc, or else the brief text.
+function textAlong({ from, to, middle }, { id, attributes, title, texts, brief }) {
+  const fitting = texts.find((text) => text.length * letterWidth < Math.min(to - from, 0.4) * 2 * Math.PI * radius.label);
   if (!fitting) {
     const [x, y] = point(radius.label, middle);
     return svg("text", { ...attributes, x, y }, title, brief);
@@ -84,8 +105,8 @@ function label({ node, from, to, middle }) {
   const centre = to - from > 0.99 ? 0 : middle;
   const reach = centre > 0.25 && centre < 0.75 ? -0.25 : 0.25; // text in the lower half runs the other way, to stay upright
   return [
-    svg("path", { id: `label-${node.number}`, fill: "none", d: arc(radius.label, centre - reach, centre + reach) }),
-    svg("text", attributes, title, svg("textPath", { href: `#label-${node.number}`, startOffset: "50%" }, fitting)),
+    svg("path", { id, fill: "none", d: arc(radius.label, centre - reach, centre + reach) }),
+    svg("text", attributes, title, svg("textPath", { href: `#${id}`, startOffset: "50%" }, fitting)),
   ];
 }
 
@@ -94,7 +115,7 @@ function arrows(arcs, partitions) {
   const moves = partitions.flatMap((p) => p.gainers.map((to, i) => ({ from: p.losers[i] ?? p.owners[0], to })));
   const pairs = [...Map.groupBy(moves, (m) => `${m.from.id} ${m.to.id}`).values()];
   const most = Math.max(...pairs.map((pair) => pair.length));
-  const angleOf = (node) => arcs[node.number - 1].middle;
+  const angleOf = (node) => arcs.find((a) => a.node === node).middle;
   const lines = pairs.map((pair) => {
     const { from, to } = pair[0];
     const d = chord([radius.arrows, angleOf(from)], [radius.arrows - 8, angleOf(to)], radius.hub);

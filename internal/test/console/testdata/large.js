@@ -1,6 +1,6 @@
 // Makes up the answers of a ring that is too large to start in a test. Nodes 5 and 9 are down, nodes 2 and 3 run a newer version, and
 // the last node is joining. The first three nodes have a tier, which node 3 cannot reach. Only the newer version reports
-// the wait for admission, and node 3 is overloaded.
+// the wait for admission, and node 3 is overloaded. From 100 nodes on, the rack zone-b is down.
 
 export async function pretend(page, size, partitions) {
   const answers = { overview: overview(size, partitions), stats: stats(size), timeline: () => timeline(size) };
@@ -8,7 +8,7 @@ export async function pretend(page, size, partitions) {
 }
 
 const idOf = (i) => i.toString(16).padStart(16, "0");
-const isUp = (i) => i !== 4 && i !== 8;
+const isUp = (i, size) => i !== 4 && i !== 8 && (size < 100 || i % 3 !== 1);
 
 function overview(size, partitions) {
   let seed = 1;
@@ -23,7 +23,7 @@ function overview(size, partitions) {
     if (random(size) < 3) moves[p] = list.with(random(3), size - 1);
   });
   const members = Array.from({ length: size }, (_, i) => ({
-    id: idOf(i), name: `rondo-${i + 1}`, client: `10.0.0.${i + 1}:6379`, rack: `zone-${"abc"[i % 3]}`, alive: isUp(i),
+    id: idOf(i), name: `rondo-${i + 1}`, client: `10.0.0.${i + 1}:6379`, rack: `zone-${"abc"[i % 3]}`, alive: isUp(i, size),
     version: i === 1 || i === 2 ? "1.3.0" : "1.2.3~rc.1+git20261226232637.e53e9aa3", vnodes: owners.filter((list) => list.includes(i)).length,
   }));
   const moving = Object.keys(moves).length;
@@ -41,7 +41,7 @@ function timeline(size) {
   const points = (i) => Array.from({ length: 120 }, (_, step) => ({
     time_ms: 9e7 - 30_000 * (119 - step), requests: 3300 + 10 * step + 35 * i, latency: [80, 19, 2], memory_bytes: 3e9 + 2e7 * i, disk_bytes: 9e10 + 1e9 * i,
   }));
-  const nodes = Array.from({ length: size }, (_, i) => ({ id: idOf(i), points: isUp(i) ? points(i) : null }));
+  const nodes = Array.from({ length: size }, (_, i) => ({ id: idOf(i), points: isUp(i, size) ? points(i) : null }));
   return { now_ms: 9e7 + 5000, step_ms: 30_000, limits_ns: [1e5, 1e6, 1e7], nodes };
 }
 
@@ -60,6 +60,6 @@ function stats(size) {
         gets: 300 * round, puts: 8 * round, lists: 1, deletes: 0, failures: i,
       } : undefined,
     }));
-    return { nodes: nodes.filter((_, i) => isUp(i)), missing: [idOf(4), idOf(8)] };
+    return { nodes: nodes.filter((_, i) => isUp(i, size)), missing: [idOf(4), idOf(8)] };
   };
 }
