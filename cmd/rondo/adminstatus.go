@@ -41,6 +41,8 @@ func newRingStatus(p process) *cobra.Command {
 		Use: "status", Short: "Show the health of the ring, each node's share and the progress of changes", Args: cobra.NoArgs,
 		Long: `Show the health of the ring as the node at --addr sees it: HEALTHY, DEGRADED or
 NO QUORUM, with the reasons and the next step. A table of the members follows.
+Above 20 nodes, it shows the racks and the nodes that need attention, and
+--wide lists all nodes.
 
 With --check the exit status is 0 for HEALTHY, 1 for DEGRADED, 2 for NO QUORUM,
 and 3 if the node gives no answer.`,
@@ -139,13 +141,9 @@ func ringText(p *adminapi.Ring, wide bool) string {
 		}
 		return text
 	}
-	alive := 0
-	for _, m := range p.Members {
-		alive += b2i(m.Alive)
-	}
 	text := fmt.Sprintf("cluster %s (%s), epoch %d, ring %s\n%s, %d alive · %s of each key (%d configured)\n"+
 		"%d partitions of %d slots: %d with all copies, %d with a majority of them, %d with fewer, %d with none\n",
-		p.Name, p.Cluster, p.Epoch, p.Hash, adminapi.Count(len(p.Members), "node", "nodes"), alive, adminapi.Count(p.Replicas, "copy", "copies"), p.Configured,
+		p.Name, p.Cluster, p.Epoch, p.Hash, adminapi.Count(len(p.Members), "node", "nodes"), countAlive(p.Members), adminapi.Count(p.Replicas, "copy", "copies"), p.Configured,
 		p.Partitions, p.Slots, p.Whole, p.Quorum-p.Whole, p.Minority, p.Dead)
 	if p.Copies != nil {
 		text += copiesText(p.Copies) + "\n"
@@ -163,7 +161,11 @@ func ringText(p *adminapi.Ring, wide bool) string {
 			text += placementText(r)
 		}
 	}
-	return text + outboxText(p.Members) + plannedText(*p) + membersTable(p.Members, wide)
+	text += outboxText(p.Members) + plannedText(*p)
+	if len(p.Members) > adminapi.ManyNodes && !wide {
+		return text + summaryText(p)
+	}
+	return text + membersTable(p.Members, wide)
 }
 
 // outboxText has a line for each reader of the outbox, with the worst figures among the members.
@@ -192,10 +194,7 @@ func membersTable(members []adminapi.Member, wide bool) string {
 		table += "\tRACK\tDC\tWEIGHT\tVNODES\tFIRST\tPRIMARY SLOTS"
 	}
 	for _, m := range slices.SortedStableFunc(slices.Values(members), func(a, b adminapi.Member) int { return compareNames(a.Name, b.Name) }) {
-		keys, disk := "-", "-"
-		if m.Usage != nil {
-			keys, disk = strconv.FormatInt(m.Usage.Keys, 10), sizeText(m.Usage.Bytes)
-		}
+		keys, disk := usageTexts(m.Usage)
 		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%s\t%s\t%s\t%.1f%%\t%s",
 			m.ID, orDash(m.Name), m.Client, memberState(&m), versionText(m.Version, wide), keys, disk, 100*m.Share, movesText(&m))
 		if wide {
@@ -203,6 +202,13 @@ func membersTable(members []adminapi.Member, wide bool) string {
 		}
 	}
 	return aligned(table + "\n")
+}
+
+func usageTexts(u *adminapi.Usage) (keys, disk string) {
+	if u == nil {
+		return "-", "-"
+	}
+	return strconv.FormatInt(u.Keys, 10), sizeText(u.Bytes)
 }
 
 func memberState(m *adminapi.Member) string {
@@ -260,7 +266,13 @@ func plannedText(p adminapi.Ring) string {
 
 // waitText says what the next epoch waits for, with the names of the nodes.
 func waitText(p adminapi.Ring) string {
-	return regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllStringFunc(p.Wait, p.Label)
+	return regexp.MustCompile(`[0-9a-f]{16}(, [0-9a-f]{16})*`).ReplaceAllStringFunc(p.Wait, func(ids string) string {
+		var names []string
+		for id := range strings.SplitSeq(ids, ", ") {
+			names = append(names, p.Label(id))
+		}
+		return listText(&p, names)
+	})
 }
 
 // movesText shows a member's progress in copying and clearing.

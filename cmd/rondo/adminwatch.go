@@ -164,11 +164,11 @@ func clearingText(p adminapi.Ring) string {
 	case p.Cleared:
 		return "the ring is settled, and nothing is left to be cleared"
 	case p.Clearing > 0:
-		return fmt.Sprintf("the ring is settled; %d partitions are still to be cleared from nodes that held them before: %s", p.Clearing, strings.Join(who, ", "))
+		return fmt.Sprintf("the ring is settled; %d partitions are still to be cleared from nodes that held them before: %s", p.Clearing, listText(&p, who))
 	case len(who) > 0:
-		return "the ring is settled; not done yet: " + strings.Join(who, ", ")
+		return "the ring is settled; not done yet: " + listText(&p, who)
 	}
-	return "the ring is settled; waiting for a cleanup report from " + strings.Join(silent, ", ")
+	return "the ring is settled; waiting for a cleanup report from " + listText(&p, silent)
 }
 
 // waitingText says which nodes wait for admission, and for what.
@@ -188,5 +188,5 @@ func waitingText(p adminapi.Ring) string {
 	case p.Auto:
 		next = "the ring admits waiting nodes of its own datacenters automatically, a few seconds after the last one has started"
 	}
-	return strings.Join(who, ", ") + ": " + next
+	return listText(&p, who) + ": " + next
 }

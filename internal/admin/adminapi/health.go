@@ -126,7 +126,11 @@ func (j *judgement) withoutRing() {
 
 // obstacles lists what keeps the node from its ring. next is the next step if nothing does.
 func (j *judgement) obstacles(next string) {
-	j.Reasons, j.Next = append(j.Reasons, j.p.Obstacles...), next
+	all := j.p.Obstacles
+	if last := len(all) - 1; len(all) > ManyNodes { // the last obstacle may be of another kind
+		all = []string{all[0], all[1], all[last], fmt.Sprintf("%d more causes are in the field obstacles of rondo status --json.", len(all)-3)}
+	}
+	j.Reasons, j.Next = append(j.Reasons, all...), next
 	if len(j.p.Obstacles) > 0 {
 		j.Next = "Correct the causes above if they last, then wait for the ring: " + runWait
 	}
@@ -197,14 +201,23 @@ func (j *judgement) absence(m *Member) (why, next string) {
 	return "", "Start %s, or replace it if it is lost. Then wait for the ring: " + runWait
 }
 
-// absentMembers has one sentence for all members that are absent for the same reason.
+// absentMembers has one sentence for all members that are absent for the same reason. In a small ring, each suspect has its own.
 func (j *judgement) absentMembers() {
-	for left := where(j.p.Members, func(m *Member) bool { return !m.Alive && m.Sickness == "" }); len(left) > 0; {
+	inRacks := j.absentRacks()
+	left := where(j.p.Members, func(m *Member) bool {
+		named := m.Doubt == "" && slices.ContainsFunc(inRacks, func(o Member) bool { return o.ID == m.ID })
+		return !m.Alive && m.Sickness == "" && !named
+	})
+	for len(left) > 0 {
 		first := left[0]
 		why, next := j.absence(&first)
 		same := func(m *Member) bool { other, _ := j.absence(m); return other == why }
 		text := j.subject(where(left, same), "is", "are") + " down."
-		if why != "" {
+		switch alike := where(left, same); {
+		case why == "":
+		case j.p.Large() && len(alike) > 1:
+			text = j.subject(alike, "", "are") + " suspect, each for this reason: " + why + "."
+		default:
 			same = func(m *Member) bool { return m.ID == first.ID }
 			text = j.subject(left[:1], "is", "") + " suspect: " + why + "."
 		}
@@ -519,7 +532,14 @@ func (j *judgement) fullApplicants() {
 
 // replacements describes the waiting nodes that have the setting replace.
 func (j *judgement) replacements() {
-	for _, m := range where(j.p.Waiting, func(m *Member) bool { return m.Replaces != "" }) {
+	const most = 3
+	all := where(j.p.Waiting, func(m *Member) bool { return m.Replaces != "" })
+	var rest []Member
+	if j.p.Large() && len(all) > most {
+		slices.SortStableFunc(all, func(a, b Member) int { return strings.Compare(b.ReplaceError, a.ReplaceError) }) // errors first
+		all, rest = all[:most], all[most:]
+	}
+	for _, m := range all {
 		text, verdict := j.subject([]Member{m}, "waits", "")+" to replace "+j.p.Label(m.Replaces), Healthy
 		next := "If the replacement does not begin by itself, this command begins it or says why it cannot: rondo admin node replace " + m.Replaces + " " + m.ID
 		if m.ReplaceError != "" {
@@ -527,5 +547,8 @@ func (j *judgement) replacements() {
 			next = "Restart the new node with the lost member's id in the setting replace. To list the ids: " + runStatus
 		}
 		j.find(verdict, text+".", next)
+	}
+	if len(rest) > 0 {
+		j.find(Healthy, j.subject(rest, "also waits", "also wait")+" to replace a member.", "")
 	}
 }

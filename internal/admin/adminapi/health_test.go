@@ -186,6 +186,16 @@ func TestJudge(t *testing.T) {
 }
 
 // Node 3 is down, so each further fault costs a partition its quorum.
+func TestManyObstaclesAreCounted(t *testing.T) {
+	p := &Ring{State: StateWaiting}
+	for i := range 100 {
+		p.Obstacles = append(p.Obstacles, fmt.Sprint("Member ", i, " has no link to this node."))
+	}
+	if reasons := Judge(p).Reasons; len(reasons) != 5 || !strings.HasPrefix(reasons[4], "97 more causes") {
+		t.Error(reasons)
+	}
+}
+
 func TestOnlyServingReplicasCount(t *testing.T) {
 	type ids = []object.NodeID
 	alive := map[object.NodeID]bool{1: true, 2: true}

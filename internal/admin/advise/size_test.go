@@ -5,6 +5,19 @@ import (
 	"testing"
 )
 
+func TestFaultOfManyNodesIsCounted(t *testing.T) {
+	f := usualFacts(99, 3, func(f *Facts) { each(f, func(i int, m *Member) { m.Alive = i%3 != 0 }) })
+	var down []string
+	for _, r := range Give(f, DefaultLimits()).Reasons {
+		if r.Code == "down" {
+			down = append(down, r.Text)
+		}
+	}
+	if len(down) != 4 || down[3] != "30 more findings are of this kind" {
+		t.Error(down)
+	}
+}
+
 func TestLargeClusters(t *testing.T) {
 	for _, c := range []struct {
 		nodes, slots int

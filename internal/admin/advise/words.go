@@ -29,6 +29,29 @@ func (a *advisor) warn() {
 		a.warnOfHeat(g)
 		a.warnOfTiers(g)
 	}
+	a.abridge()
+}
+
+// abridge keeps only the first few findings with each code in a large cluster, where one fault can concern dozens of nodes.
+func (a *advisor) abridge() {
+	const smallCluster, most = 20, 3
+	if len(a.f.Members) <= smallCluster {
+		return
+	}
+	all, seen := map[string]int{}, map[string]int{}
+	for _, r := range a.out.Reasons {
+		all[r.Code]++
+	}
+	found := a.out.Reasons
+	a.out.Reasons = []Reason{}
+	for _, r := range found {
+		switch seen[r.Code]++; {
+		case seen[r.Code] <= most || all[r.Code] == most+1:
+			a.out.Reasons = append(a.out.Reasons, r)
+		case seen[r.Code] == most+1:
+			a.say(r.Code, "%d more findings are of this kind", all[r.Code]-most)
+		}
+	}
 }
 
 func (a *advisor) warnOfMembers() {
