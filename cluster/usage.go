@@ -42,6 +42,9 @@ type Usage struct {
 	HotOperations    uint64 `json:"hot_operations,omitempty"` // of HotPartition, at least
 	// StrainMillicores is the CPU use at which the node was Strained, if that was within the last day.
 	StrainMillicores uint64 `json:"strain_millicores,omitempty"`
+
+	IndexBytes      uint64 `json:"index_bytes,omitempty"`       // the memory that the filters and indexes of all keys need
+	IndexLimitBytes uint64 `json:"index_limit_bytes,omitempty"` // up to which all of them are kept in memory
 }
 
 // Strained reports whether the node could not keep up with its clients, for longer than a burst: commands waited for admission during
@@ -69,6 +72,7 @@ func (u *Usage) fields() []*uint64 {
 		&u.Tier.LimitBytes, &u.Tier.LocalBytes, &u.Tier.RemoteBytes, &u.Tier.CacheHits, &u.Tier.CacheMisses, &u.Tier.Requests, &u.Tier.Faulty,
 		&u.BacklogMille,
 		&u.Millicores, &u.CPUGroup, &u.CPUSet, &u.FullWindowMillis, &u.AfterMove, &u.HotPartition, &u.HotOperations, &u.StrainMillicores,
+		&u.IndexBytes, &u.IndexLimitBytes,
 	}
 }
 

@@ -125,11 +125,12 @@ func memorySettings() []Setting {
 			codec: autoSize(64*mb, 64*tb, func(c *Config) *int64 { return &c.MemoryLimit }).orWord(Off, 0, func(c *Config) *int64 { return &c.MemoryLimit }),
 		}, {
 			Name: "cache.rows", Group: groupMemory, Unit: "bytes",
-			Doc:   "Size of the row cache. `auto`: an eighth of the machine's or container's memory, at least 64mb.",
+			Doc: "Size of the row cache. `auto`: an eighth of the machine's or container's memory, at least 64mb. " +
+				"If both caches are `auto`, [filters and indexes](capacity.md#data-larger-than-memory) may take three quarters of it.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheRows }),
 		}, {
 			Name: "cache.blocks", Group: groupMemory, Unit: "bytes",
-			Doc:   "Memory for the filters and indexes of tables, and for the blocks that scans read. `auto`: as for `cache.rows`.",
+			Doc:   "Memory for the filters and indexes of tables, which may take three quarters of it, and for the blocks that scans read. `auto`: as for `cache.rows`.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheBlocks }),
 		}, {
 			Name: "cores", Group: groupMemory,

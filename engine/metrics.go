@@ -110,3 +110,7 @@ func (s *Store) operations() int64 {
 	}
 	return n
 }
+
+// IndexMemory returns how many bytes the filters and indexes of all keys need, and up to how many bytes the store keeps all of them in memory.
+// need is estimated from the tables that were read since the start, and is 0 before the first read.
+func (s *Store) IndexMemory() (need, limit int64) { return s.points.Need() }

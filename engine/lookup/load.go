@@ -12,11 +12,14 @@ type allowance struct {
 	files                  float64 // of MaxFiles
 }
 
+// BottomShare is the share of MaxBytes up to which every table gets its filter.
+const BottomShare = 0.7
+
 // allowanceOf favours newer tables, which far more reads pass. At the bottom of the tree a filter helps only with absent and new keys.
 func (v *view) allowanceOf(run int) allowance {
 	switch {
 	case run == len(v.runs)-1:
-		return allowance{filter: 0.7, index: 0.85, outline: 0.97, files: 0.875}
+		return allowance{filter: BottomShare, index: 0.85, outline: 0.97, files: 0.875}
 	case run >= len(v.runs)-len(v.lower):
 		return allowance{filter: 0.92, index: 0.9, outline: 1, files: 1}
 	}
@@ -90,6 +93,7 @@ func (t *Tables) load(e *entry, a allowance) {
 		e.needs = -1
 		return
 	}
+	e.whole = f.size() + f.lacking
 	if !t.within(a.index, f.size()) {
 		f.dropIndex()
 	}

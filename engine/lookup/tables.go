@@ -29,7 +29,7 @@ type Options struct {
 	Flushes *Flushes
 	// If Demand is set, Load takes only the tables that a read has needed. That read calls Demand, which must not block.
 	Demand func()
-	// Eager selects tables, by their first keys, that Load takes without a demand. It is not asked for those of the first Refresh, and may be nil.
+	// Eager selects tables, by their first keys, that Load takes without a demand. Those of the first Refresh still need a demand. It may be nil.
 	Eager func(first []byte) bool
 }
 
@@ -118,8 +118,8 @@ func (t *Tables) Update() {
 func (t *Tables) tableLocked(entries map[uint64]*entry, number uint64, info *pebble.TableInfo) table {
 	e := cmp.Or(entries[number], t.entries[number])
 	if e == nil {
-		e = &entry{number: number}
-		e.wanted.Store(t.opts.Demand == nil || t.entries != nil && t.opts.Eager != nil && t.opts.Eager(info.Smallest.UserKey))
+		e = &entry{number: number, fileBytes: int64(info.Size), eager: t.opts.Eager != nil && t.opts.Eager(info.Smallest.UserKey)}
+		e.wanted.Store(t.opts.Demand == nil || t.entries != nil && e.eager)
 	}
 	entries[number] = e
 	return newTable(info, e)
@@ -164,6 +164,22 @@ func (t *Tables) Bytes() int64 { return t.bytes.Load() }
 
 // LackingBytes returns the size of the filters that the loaded tables do without.
 func (t *Tables) LackingBytes() int64 { return t.lacking.Load() }
+
+// Need returns the memory for the whole filters and indexes of all tables that reads use, and the limit up to which they fit.
+// A table that was never read is assumed to need as much for its size as the other tables.
+func (t *Tables) Need() (bytes, limit int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var measured, unread int64 // bytes of files
+	for _, e := range t.entries {
+		if e.whole > 0 {
+			bytes, measured = bytes+e.whole, measured+e.fileBytes
+		} else if e.eager || e.wanted.Load() {
+			unread += e.fileBytes
+		}
+	}
+	return bytes + int64(float64(bytes)*float64(unread)/float64(max(measured, 1))), int64(BottomShare * float64(t.opts.MaxBytes))
+}
 
 // Close closes all files. Find answers Unknown from then on.
 func (t *Tables) Close() {

@@ -354,6 +354,11 @@ func TestFiltersFitOrAreCounted(t *testing.T) {
 	if enough, scarce := filled(need*3/2).LackingBytes(), filled(need/2).LackingBytes(); enough != 0 || scarce == 0 {
 		t.Errorf("filters of %d bytes are lacking with enough memory, and %d with too little", enough, scarce)
 	}
+	for _, maxBytes := range []int64{2 * need, need / 2, need / 20} {
+		if got, limit := filled(maxBytes).Need(); got < need*9/10 || got > need*11/10 || (got <= limit) != (maxBytes > need) {
+			t.Errorf("with %d bytes, the tables need %d of %d; want %d", maxBytes, got, limit, need)
+		}
+	}
 }
 
 func TestLargeAndDamagedBlocksAreLeftToPebble(t *testing.T) {

@@ -36,6 +36,11 @@ type entry struct {
 	wanted atomic.Bool          // Load is to take it
 
 	needs int64 // under Tables.mu: the memory that the file was found to need; negative if it cannot be loaded
+
+	// For Tables.Need, guarded by Tables.mu:
+	eager     bool
+	fileBytes int64
+	whole     int64 // the memory for its filter and its whole index; 0: the file was never read
 }
 
 func newTable(info *pebble.TableInfo, e *entry) table {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
@@ -38,6 +39,17 @@ func TestIndexesTakeSpareMemoryBeforeRows(t *testing.T) {
 	for room, ofRows := range map[int64]int64{200: 75, 250: 25, 1000: 0} {
 		if got := indexMemoryOf(conf.Config{CacheRows: 100, CacheBlocks: 100}, room); got != (indexMemory{bytes: 75, ofRows: ofRows}) {
 			t.Errorf("a room of %d: %+v", room, got)
+		}
+	}
+}
+
+func TestAdvisedMemoryHoldsTheIndexes(t *testing.T) {
+	for _, need := range []int64{10 * mib, 130 * mib, 200 * mib, 20_000 * mib} {
+		_, machine := sizing.ForIndexes(need)
+		cfg, _ := fitOnTwoCores(conf.Config{MemoryLimit: machine / 10 * 8, CacheRows: machine / 8, CacheBlocks: machine / 8}, autoCaches{rows: true, blocks: true})
+		fits := int64(lookup.BottomShare * float64(cfg.CacheBlocks*3/4+indexMemoryOf(cfg, 0).bytes))
+		if fits < need-mib || need > 100*mib && fits > need*11/10 {
+			t.Errorf("%d bytes of indexes: a machine with %d holds %d", need, machine, fits)
 		}
 	}
 }

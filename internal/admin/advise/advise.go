@@ -422,7 +422,7 @@ func (a *advisor) tightness(g *group, left []*member) float64 {
 		return 1
 	}
 	w := g.worst(left, peak)
-	if !w.disk.below(a.l.DiskLow) || !w.cpu.below(a.l.CPULow) {
+	if !w.disk.below(a.l.DiskLow) || !w.cpu.below(a.l.CPULow) || !g.indexesFit(left) {
 		return 1
 	}
 	return max(w.disk.share/a.l.DiskLow, w.cpu.share/a.l.CPULow)

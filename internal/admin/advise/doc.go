@@ -18,6 +18,7 @@
 //	spread.go   how copies spread over weights and racks; an estimate, not cluster/ring's own placement
 //	peers.go    how a loss falls on few nodes if peers are limited
 //	shortage.go whether the disks have space for a plan
+//	memory.go   whether the filters and indexes of the keys fit into memory
 //	words.go    warnings, and figures as people read them
 //	table.go    the advice and the facts as text
 package advise

@@ -28,6 +28,7 @@ func (a *advisor) warn() {
 		a.warnOfWeights(g)
 		a.warnOfHeat(g)
 		a.warnOfTiers(g)
+		a.warnOfMemory(g)
 	}
 	a.abridge()
 }

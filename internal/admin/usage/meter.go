@@ -95,6 +95,8 @@ func (u *Meter) Usage() cluster.Usage {
 		Cores: uint64(math.Ceil(limit)), Millicores: uint64(math.Round(1000 * limit)), CPUGroup: directoryID(u.machine, group),
 		DiskRefused: natural(m.Refused), Tier: tierUsage(u.store),
 	}
+	need, fits := u.store.IndexMemory()
+	out.IndexBytes, out.IndexLimitBytes = natural(need), natural(fits)
 	// A store without a reserve does not ask how much is free; a file system that does not tell has no end.
 	if m.DiskReserve >= 0 && m.DiskFreeBytes < unknownFree {
 		out.FreeBytes, out.ReserveBytes = natural(m.DiskFreeBytes), natural(m.DiskReserve)

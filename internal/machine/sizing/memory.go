@@ -19,6 +19,8 @@ const (
 	walkOfLimit = 128 * mb // of a memory limit for each walk
 	leastWalks  = 2        // so that the walk over one huge key does not stop all other walks
 
+	cacheOfMachine = 8 // each of the two caches takes this part by default
+
 	// growthShare: nothing grows with the cores beyond this part of the memory, or of the file limit.
 	growthShare = 64
 )
@@ -108,6 +110,14 @@ func Usable(limit int64) int64 { return limit - limit/16 }
 
 // LeastRuntime returns the part of a memory limit that the Go runtime always gets. With less it would do nothing but collect garbage.
 func LeastRuntime(limit int64) int64 { return max(limit/4, 48*mb) }
+
+// ForIndexes returns what keeps so many bytes of filters and indexes in memory: a cache.blocks that the operator sets, or the memory of a
+// machine with the default settings. Below 1 GB, the default caches would not get their full sizes.
+func ForIndexes(bytes int64) (cacheBlocks, machine int64) {
+	const ofCaches = 0.75 * 0.7 // the store's share for them, and lookup.BottomShare
+	cacheBlocks = int64(float64(bytes) / ofCaches)
+	return cacheBlocks, max(cacheBlocks*cacheOfMachine/2, gb)
+}
 
 // Data is the tables of a store.
 type Data struct {

@@ -70,8 +70,8 @@ type Tier struct {
 // For returns the sizes of a node. It keeps each setting that is not Auto.
 func For(m Machine, s Settings) Sizes {
 	s.MemoryLimit = orAuto(s.MemoryLimit, share(m.MemoryBytes/10*8, 64*mb, 64*tb))
-	s.CacheRows = orAuto(s.CacheRows, share(m.MemoryBytes/8, 64*mb, 64*tb))
-	s.CacheBlocks = orAuto(s.CacheBlocks, share(m.MemoryBytes/8, 64*mb, 64*tb))
+	s.CacheRows = orAuto(s.CacheRows, share(m.MemoryBytes/cacheOfMachine, 64*mb, 64*tb))
+	s.CacheBlocks = orAuto(s.CacheBlocks, share(m.MemoryBytes/cacheOfMachine, 64*mb, 64*tb))
 	s.DiskReserve = orAuto(s.DiskReserve, share(m.DiskBytes/100, 64*mb, gb))
 	tier := tierOf(m, s)
 	return Sizes{
