@@ -146,7 +146,7 @@ func TestLargeCosts(t *testing.T) {
 		whole.Run(t, o, func(c *whole.Cluster) {
 			t.Logf("%d nodes are healthy; %s", o.Nodes, usage())
 			messages = append(messages, messagesOfCommands(c, measureIdle(t, c)))
-			t.Logf("messages for each command: %.2f", messages[len(messages)-1])
+			t.Logf("messages for each command: %v", messages[len(messages)-1])
 			measureJoin(t, c)
 		})
 	}
@@ -182,9 +182,11 @@ func measureIdle(t *testing.T, c *whole.Cluster) float64 {
 	return rate
 }
 
-// messagesOfCommands gives each node a plain client, which sends commands one after the other.
+// messagesOfCommands gives each node a plain client, which sends commands one after the other. The count includes the pings and repair
+// rounds that the commands cause. So all sizes of clusters get the same number of commands.
 func messagesOfCommands(c *whole.Cluster, idleRate float64) map[string]float64 {
-	const perClient, settleFor = 100, time.Second
+	const commands, settleFor = 9000, time.Second
+	perClient := commands / len(c.Nodes())
 	messages := map[string]float64{}
 	for _, command := range [][]any{{"SET", "value"}, {"GET"}} {
 		name := command[0].(string)
