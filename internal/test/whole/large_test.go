@@ -129,10 +129,12 @@ func (s largeStory) expectQuiet(phase string) {
 	}
 }
 
+// expectStatus checks the verdict, and that its reasons fit on a few lines. The tests of cmd/rondo check the tables below them.
 func (s largeStory) expectStatus(want adminapi.Verdict) {
+	const reasonBytes = 400
 	r, err := s.Node(1).Status()
 	s.t.Logf("%s %q %s", r.Health.Verdict, r.Health.Reasons, r.Health.Next)
-	if err != nil || r.Health.Verdict != want {
+	if err != nil || r.Health.Verdict != want || len(strings.Join(r.Health.Reasons, " ")) > reasonBytes {
 		s.Failf("the status is %+v, %v; want %s", r.Health, err, want)
 	}
 }
