@@ -17,6 +17,8 @@ const (
 	// The manual's longest staleness is "milliseconds" in a healthy cluster, and 2 s while other nodes have faults. The latter begins when
 	// the fault is detected. The manual has no limit for a node that is unreachable or misses writes.
 	staleWhenCalm, staleWhenSpared = 50 * time.Millisecond, 3 * time.Second
+	// pingInterval is how long a node may need to notice that it has lost an invalidation, also after the cluster has become healthy.
+	pingInterval = time.Second
 )
 
 // Caches is a workload of clients with CLIENT TRACKING. Each client overwrites some keys, and caches all keys. It checks that no cached
@@ -74,7 +76,7 @@ func (c *cache) step(client *Client) (outcome ledger.Outcome) {
 	switch {
 	case !cached:
 		outcome = c.read(client, k)
-	case i%cacheClients == c.me && client.Rand.IntN(3) == 0:
+	case i%cacheClients == c.me:
 		outcome = c.write(client, k)
 	default: // invalidations arrive no later than the next reply
 		_, outcome = client.Do("PING")
@@ -127,11 +129,9 @@ func (c *cache) write(client *Client, k *cachedKey) ledger.Outcome {
 
 // judge checks all cached values, after the reply to a command that was sent at some time. A value counts as a read that began a while ago.
 func (c *cache) judge(client *Client, sent time.Time) {
-	stale := staleWhenCalm
-	if !c.load.calmSince(sent.Add(-stale)) {
-		if stale = staleWhenSpared; !c.load.sparedSince(sent.Add(-stale), client.Node()) {
-			return
-		}
+	stale, limited := c.staleLimit(client.Node(), sent)
+	if !limited {
+		return
 	}
 	for i := range c.keys {
 		k := &c.keys[i]
@@ -144,6 +144,13 @@ func (c *cache) judge(client *Client, sent time.Time) {
 			delete(c.conn.values, k.Key)
 		}
 	}
+}
+
+func (c *cache) staleLimit(m *Machine, now time.Time) (stale time.Duration, limited bool) {
+	if c.load.calmSince(now.Add(-pingInterval)) {
+		return staleWhenCalm, true
+	}
+	return staleWhenSpared, c.load.sparedSince(now.Add(-staleWhenSpared), m)
 }
 
 // trackingConn speaks RESP3 to a node. It applies invalidations to its values, and passes the replies on in RESP2, which Client reads.
