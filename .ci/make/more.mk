@@ -5,6 +5,9 @@
 sim: ## simulate SEEDS (2000) clusters with faults, from SEED (1) on
 	$(CHECK) $(GO) run ./internal/tool/sim -seeds $(or $(SEEDS),2000) -seed $(or $(SEED),1) $(ARGS)
 
+whole: ## run SEEDS (20) clusters of whole nodes with faults, from SEED (1) on
+	SEED=$(or $(SEED),1) SEEDS=$(or $(SEEDS),20) .ci/whole -timeout 0 -run '^TestSeeds$$' $(ARGS)
+
 mutants: ## break the code on purpose; the tests must notice (ARGS)
 	$(CHECK) $(GO) run ./internal/tool/mutants $(ARGS)
 
