@@ -63,6 +63,21 @@ func TestLeaveIsNotDeath(t *testing.T) {
 	})
 }
 
+func TestNodeThatHasLeftLogsNoErrorAboutOthers(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *network) {
+		x := cluster(t, n, 2)[0]
+		_, _ = x.logs.Write([]byte("[ERR] before the goodbye"))
+		if err := x.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		_, _ = x.logs.Write([]byte("[ERR] after the goodbye"))
+		time.Sleep(time.Second)
+		if !x.logged("before the goodbye") || x.logged("after the goodbye") {
+			t.Error("only the error before the goodbye must be logged")
+		}
+	})
+}
+
 func TestRestartIsDownThenUp(t *testing.T) {
 	for name, pause := range map[string]time.Duration{"at once": 0, "after it was noticed": 20 * time.Second} {
 		t.Run(name, func(t *testing.T) {

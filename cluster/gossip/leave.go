@@ -67,6 +67,7 @@ func (g *Gossip) sayGoodbye(wait time.Duration) error {
 	}
 	// These errors only say that the last repeats of a message still wait behind other news, as after a change of a large ring.
 	_ = g.ml.UpdateNode(wait)
+	g.logs.left.Store(true)
 	_ = g.ml.Leave(wait)
 	if sent {
 		return nil

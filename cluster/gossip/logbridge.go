@@ -14,8 +14,10 @@ type logBridge struct {
 	logger  *slog.Logger
 	lines   chan logLine
 	dropped atomic.Uint64
-	done    chan struct{}
-	wg      sync.WaitGroup
+	// left makes all lines debug lines. A node that has left gets no more gossip, so it calls members that have left since.
+	left atomic.Bool
+	done chan struct{}
+	wg   sync.WaitGroup
 }
 
 type logLine struct {
@@ -34,6 +36,9 @@ func newLogBridge(l *slog.Logger) *logBridge {
 // Write takes one line from log.Logger.
 func (b *logBridge) Write(p []byte) (int, error) {
 	line := parseLogLine(string(p))
+	if b.left.Load() {
+		line.level = slog.LevelDebug
+	}
 	if !b.logger.Enabled(context.Background(), line.level) {
 		return len(p), nil
 	}
