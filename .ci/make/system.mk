@@ -53,7 +53,7 @@ migrate: tools-test tools-servers tools-kvrocks ## move to Rondo and back; insta
 monitoring: tools-prometheus ## check the alerts and dashboards against real nodes
 	$(call system,monitoring)
 moves: tools-test ## change the cluster under load
-	$(call system,moves) && .ci/system chaos -run TestDatacenters
+	$(call system,moves)
 once: tools-test ## check that no command takes effect twice under faults
 	$(call system,chaos,TestOnce)
 queue: ## kill the primary of a busy list

@@ -14,7 +14,6 @@ import (
 type Network struct {
 	oneWay atomic.Int64 // a time.Duration
 	rate   atomic.Int64 // bytes a second; 0: no limit
-	held   sync.RWMutex
 	open   context.Context
 	cancel context.CancelFunc
 	done   sync.WaitGroup
@@ -32,12 +31,6 @@ func (n *Network) SetRoundTrip(d time.Duration) { n.oneWay.Store(int64(d / 2)) }
 
 // SetRate limits each direction of each connection to so many bytes a second. 0 means no limit.
 func (n *Network) SetRate(bytes int) { n.rate.Store(int64(bytes)) }
-
-// Hold stops all delivery until release is called.
-func (n *Network) Hold() (release func()) {
-	n.held.Lock()
-	return n.held.Unlock
-}
 
 // Proxy listens at an address, and connects each caller with target. It returns the address that it has bound.
 func (n *Network) Proxy(listen, target string) (string, error) {
@@ -132,14 +125,8 @@ func (n *Network) deliver(ctx context.Context, inFlight <-chan segment, to net.C
 		if err := t.sleep(time.Until(free)); err != nil || ctx.Err() != nil {
 			return
 		}
-		n.awaitRelease()
 		if _, err := to.Write(s.data); err != nil {
 			return
 		}
 	}
-}
-
-func (n *Network) awaitRelease() {
-	n.held.RLock()
-	defer n.held.RUnlock()
 }

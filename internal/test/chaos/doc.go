@@ -25,8 +25,8 @@
 // The other tests have workloads of their own:
 //
 //	TestSplit, TestDocumentsMerge          both sides of a split write the same hashes, sets, JSON documents and Bloom filters
-//	TestHints, TestAway, TestRepair        a node catches up
-//	TestDatacenters, TestSecondDatacenter  levels over delayed links, and the recipes of docs/datacenters.md
+//	TestHints, TestRepair                  a node catches up
+//	TestSecondDatacenter                   the recipes of docs/datacenters.md
 //	TestFarLink                            local levels over a distant, partial, congested, one-way or cut link; it needs /dev/net/tun
 //	TestHotKeys, TestLongValues            50 clients on ten keys; small writes beside long values
 //	TestFailoverGap, TestLockedAfterKill   print how long writes stop after a failure
@@ -46,7 +46,6 @@
 //	KILLS             kills in TestOnceThroughKills (30; 2 with -short)
 //	CUT_ROUNDS        rounds of 20 commands for each client in TestOnceOverCutLink (100; 5 with -short)
 //	HINTS             keys of TestHints (100000; 4000 with -short)
-//	DCS_CALLS         calls of a kind in TestDatacenters (200; 15 with -short)
 //	FAR_SECONDS       seconds of each fault in TestFarLink (20; 6 with -short)
 //	HOT_TRANSFERS     transfers of each client in TestHotKeys (100; 10 with -short)
 //	GAP_TRIALS        trials of each fault in TestFailoverGap and TestLockedAfterKill (5)

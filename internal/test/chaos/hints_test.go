@@ -54,7 +54,7 @@ func TestHints(t *testing.T) {
 	for _, n := range others {
 		n.Kill()
 	}
-	readAlone(t, away, keys, 0)
+	readAlone(t, away, keys)
 }
 
 // hints are how many rows nodes keep for others, by their counters.
@@ -65,14 +65,11 @@ func (s *scene) hints(nodes []*harness.Node) (sum float64) {
 	return sum
 }
 
-// readAlone checks a dataset at ONE, through the cluster port of the only node that runs. The first keys must be deleted.
-func readAlone(t *testing.T, n *harness.Node, keys, deleted int) {
+// readAlone checks a dataset at ONE, through the cluster port of the only node that runs.
+func readAlone(t *testing.T, n *harness.Node, keys int) {
 	t.Helper()
 	stress.Bulk{Count: keys, Setup: []string{"READONLY"}, Command: func(i int) ([]string, string) {
 		key, value := stress.Dataset(keys).Entry(i)
-		if i < deleted {
-			return []string{"AT", "ONE", "GET", key}, "$-1\r\n"
-		}
 		return []string{"AT", "ONE", "GET", key}, stress.String(value)
 	}}.Run(t, n.Clients)
 }

@@ -43,7 +43,7 @@ func TestRepair(t *testing.T) {
 	for _, n := range c.Nodes[:2] {
 		n.Kill()
 	}
-	readAlone(t, away, keys, 0)
+	readAlone(t, away, keys)
 }
 
 // spoil removes every so many rows from the store of a node that does not run, and makes another one of as many older than it is.

@@ -14,14 +14,19 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/internal/dev/delay"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/stress"
 )
 
+// dcNodes is the number of nodes in each datacenter, and of replicas there.
+const dcNodes = 3
+
 // expansion is a cluster that follows docs/datacenters.md.
 type expansion struct {
-	*dcs
+	*scene
 	eu, us   []*harness.Node
+	heal     func() // ends the delay or the cut between the datacenters
 	finished []*dcLoad
 }
 
@@ -31,7 +36,7 @@ func TestSecondDatacenter(t *testing.T) {
 	if testing.Short() {
 		t.Skip("no short form: it takes minutes")
 	}
-	x := &expansion{dcs: &dcs{scene: newScene(t, dcNodes)}}
+	x := &expansion{scene: newScene(t, dcNodes)}
 	x.eu = slices.Clone(x.Nodes)
 	x.Patience = 5 * time.Minute
 	x.gain()
@@ -40,6 +45,21 @@ func TestSecondDatacenter(t *testing.T) {
 	x.returnTooLate()
 	x.flush()
 	x.loseMinority()
+}
+
+// delay slows all links between the datacenters.
+func (x *expansion) delay() {
+	links := delay.NewNetwork()
+	links.SetRoundTrip(60 * time.Millisecond)
+	x.heal = x.net.Delay(x.eu, x.us, links)
+}
+
+// numbered returns keys that are spread over the ring.
+func numbered(name string, count int) (keys []string) {
+	for i := range count {
+		keys = append(keys, fmt.Sprintf("dcs:%s:%d", name, i))
+	}
+	return keys
 }
 
 func (x *expansion) must(n *harness.Node, commands ...string) {
@@ -109,7 +129,6 @@ func (x *expansion) gain() {
 		o.Named, o.Flags = true, append(slices.Clone(o.Flags), "--dc", "us")
 		x.us = append(x.us, x.Join(t, fmt.Sprint("us", i+1), o))
 	}
-	x.of = [][]*harness.Node{x.eu, x.us}
 	x.delay()
 	x.status(first, "us1, us2 and us3 wait", "--dc all=")
 	time.Sleep(12 * time.Second) // longer than an automatic admission takes
@@ -167,7 +186,8 @@ func (x *expansion) wholeKeyspace() {
 
 // blackout makes eu vanish without a goodbye.
 func (x *expansion) blackout() {
-	x.sever()
+	x.heal()
+	x.heal = x.net.Cut(x.eu, x.us)
 	for _, n := range x.eu {
 		n.Kill()
 	}

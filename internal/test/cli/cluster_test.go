@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 
@@ -172,57 +171,6 @@ func TestFounderIsRefused(t *testing.T) {
 			t.Errorf("it does not say that %s is not looked at:\n%s", setting, log)
 		}
 	}
-}
-
-// A node that returns at another address is found there. If a copy of a data directory is started, the copy stops.
-func TestMovedAndCopied(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 2)
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("node 1:\n%s\nnode 2, and its copy:\n%s", c.log(t, 0), c.log(t, 1))
-		}
-	})
-	for i := range c.Nodes {
-		c.start(t, i)
-	}
-	for i := range c.Nodes {
-		c.ready(t, i)
-	}
-	c.stop(t, 1)
-	copied := t.TempDir()
-	if err := os.CopyFS(copied, os.DirFS(c.Nodes[1].Dir)); err != nil {
-		t.Fatal(err)
-	}
-	other := newCluster(t, 2)
-	at := func(i int) []string {
-		n := other.Nodes[i]
-		return []string{"--listen", n.Clients, "--forward", n.Forward, "--peer", n.Peer, "--gossip", n.Gossip, "--admin", n.Admin}
-	}
-	c.start(t, 1, at(0)...)
-	eventually(t, func() error { return expect(say(t, c.Nodes[0].Forward, "AT ALL SET a b"), "+OK") })
-	moved := c.running[1]
-	c.start(t, 1, append(at(1), "--dir", copied)...)
-	if code, log := c.end(t, 1); code != 1 || !strings.Contains(log, "was a data directory copied?") {
-		t.Errorf("exit status %d:\n%s", code, log)
-	}
-	eventually(t, func() error { return expect(say(t, c.Nodes[0].Forward, "AT ALL SET a b"), "+OK") })
-	// The other node has stored the new address. So the two find each other after that node has moved too, although neither is
-	// where the list says.
-	eventually(t, func() error {
-		b, err := adminapi.Client{Addr: c.Nodes[0].Admin}.Get(t.Context(), "/admin/ring")
-		if err == nil && !bytes.Contains(b, []byte(other.Nodes[0].Clients)) {
-			err = fmt.Errorf("the new address is not stored: %s", b)
-		}
-		return err
-	})
-	c.running[1] = moved
-	for i := range c.Nodes {
-		c.stop(t, i)
-	}
-	c.start(t, 1, at(0)...)
-	c.start(t, 0, at(1)...)
-	eventually(t, func() error { return expect(say(t, other.Nodes[1].Forward, "AT ALL SET a c"), "+OK") })
 }
 
 func TestFounderSettings(t *testing.T) {

@@ -1,3 +1,3 @@
 // Package sentinel tests the Sentinel port of real nodes, and compares its replies with those of redis-server --sentinel.
-// TestSentinel in package chaos runs client libraries through faults.
+// Package whole checks which node they name under faults, and TestSentinel in package chaos runs client libraries through faults.
 package sentinel

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -57,6 +58,34 @@ func masterAt(sentinel string) string {
 		return net.JoinHostPort(words[2], words[4])
 	}
 	return ""
+}
+
+// agreed waits until all nodes know each other and name the same node. It returns that node and its data port.
+func agreed(t *testing.T, nodes []*harness.Node) (master *harness.Node, addr string) {
+	t.Helper()
+	await(t, "one answer", func() bool {
+		if slices.ContainsFunc(nodes, func(n *harness.Node) bool {
+			return strings.Count(ask(sentinelOf(t, n), "SENTINEL SENTINELS mymaster"), "\nsentinel\r") != len(nodes)-1
+		}) {
+			return false
+		}
+		master, addr = nil, masterAt(sentinelOf(t, nodes[0]))
+		for _, n := range nodes {
+			at := sentinelOf(t, n)
+			if masterAt(at) != addr {
+				return false
+			}
+			if strings.Contains(ask(at, "SENTINEL MASTERS"), ask(at, "SENTINEL MYID")) {
+				master = n
+			}
+		}
+		return master != nil && ask(addr, "PING") == "+PONG\r\n"
+	})
+	return master, addr
+}
+
+func without(nodes []*harness.Node, n *harness.Node) []*harness.Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(other *harness.Node) bool { return other == n })
 }
 
 func expect(t *testing.T, c *harness.Conn, command, part string) {

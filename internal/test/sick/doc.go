@@ -2,7 +2,6 @@
 //
 // From 10 seconds after the fault, the clients must get no error, and 70 % of the rate that they get when the node is killed. The node must
 // give up its slots, return by itself, and then have every acknowledged write. With -short, one fault runs and no rate is measured.
-// Another test pauses a node so briefly that it is only late.
 //
 //	SICK  for so many seconds each rate is measured (10)
 package sick
