@@ -108,7 +108,7 @@ linters:
           list-mode: lax
           files:
             - "$all"
-            - "!${base-path}/cluster/gossip/**"
+            - "!${base-path}/{cluster/gossip,internal/test/whole}/**"
           deny:
             - {pkg: github.com/hashicorp/memberlist, desc: use package cluster/gossip}
         redcon:
