@@ -28,9 +28,9 @@ const (
 func Bank(l *Load) {
 	b := &bank{load: l, opened: time.Now()}
 	for teller := range tellers {
-		l.Repeat(fmt.Sprint("teller", teller), 600*time.Millisecond, b.transfer)
+		l.Repeat(fmt.Sprint("teller", teller), beat, b.transfer)
 	}
-	l.Repeat("auditor", 600*time.Millisecond, b.audit)
+	l.Repeat("auditor", beat/2, b.audit)
 	l.AtEnd(func(c *Client) {
 		began := time.Since(b.opened)
 		b.judge(began, c.Must("EVAL", auditArgs()...))
@@ -67,6 +67,7 @@ func fateOf(outcome ledger.Outcome) linear.Fate {
 }
 
 func (b *bank) transfer(c *Client) (outcome ledger.Outcome) {
+	b.load.awaitBeat(c)
 	between, amount := c.Rand.Perm(accounts)[:2], 1+c.Rand.IntN(99)
 	b.mu.Lock()
 	id := len(b.transfers)
@@ -85,6 +86,7 @@ func (b *bank) transfer(c *Client) (outcome ledger.Outcome) {
 }
 
 func (b *bank) audit(c *Client) ledger.Outcome {
+	b.load.awaitBeat(c)
 	began := time.Since(b.opened)
 	reply, outcome := c.Do("EVAL", auditArgs()...)
 	if outcome == ledger.OK {

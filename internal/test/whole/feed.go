@@ -2,6 +2,7 @@ package whole
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,8 +39,10 @@ type feed struct {
 	writes ledger.Items
 
 	// Only the consumer uses these fields.
-	last string // the id of an entry
-	seen []int
+	last     string // the id of an entry
+	seen     []int
+	due      []int // the writes that were acknowledged and had no entry at dueSince
+	dueSince time.Time
 }
 
 func (f *feed) write(c *Client) ledger.Outcome {
@@ -55,6 +58,7 @@ func (f *feed) consume(c *Client) ledger.Outcome {
 			return outcome
 		}
 	}
+	began := time.Now()
 	reply, outcome := c.Do("XREAD", "BLOCK", 1000, "STREAMS", feedStream, f.last)
 	if streams, ok := reply.([]any); ok {
 		for _, entry := range streams[0].([]any)[1].([]any) {
@@ -64,7 +68,19 @@ func (f *feed) consume(c *Client) ledger.Outcome {
 		}
 		f.load.Check(f.writes.Judge(f.seen, ledger.Slack{Repeats: true, Missing: math.MaxInt}))
 	}
+	if outcome == ledger.OK && f.load.calmSince(began) && began.Sub(f.dueSince) > feedLag {
+		f.judgeLag()
+	}
 	return outcome
+}
+
+// judgeLag checks that the due writes have their entries, and notes the next due writes. REQUIRES: the consumer has read the whole stream.
+func (f *feed) judgeLag() {
+	missing := f.writes.Missing(f.seen)
+	if late := slices.DeleteFunc(f.due, func(write int) bool { return !slices.Contains(missing, write) }); len(late) > 0 {
+		f.load.Failf("the feed of a healthy cluster lacks the writes %v after %s", late, time.Since(f.dueSince))
+	}
+	f.due, f.dueSince = missing, time.Now()
 }
 
 func (f *feed) take(id string, fields map[string]string) {

@@ -12,8 +12,6 @@ import (
 
 const (
 	linearClients = 3
-	// linearBeat is the interval at which the clients send their commands. In virtual time, commands would rarely overlap otherwise.
-	linearBeat = 200 * time.Millisecond
 	// A key gets a successor after so many commands, or unknown outcomes, because the check is exponential in the latter.
 	historyLength, historyUnknowns = 40, 4
 )
@@ -22,7 +20,7 @@ const (
 func Linear(l *Load) {
 	r := &linearKeys{load: l, began: time.Now()}
 	for client := range linearClients {
-		l.Repeat(fmt.Sprint("linear", client), 2*linearBeat, func(c *Client) ledger.Outcome { return r.step(c, client) })
+		l.Repeat(fmt.Sprint("linear", client), beat/2, func(c *Client) ledger.Outcome { return r.step(c, client) })
 	}
 }
 
@@ -44,7 +42,7 @@ type linearHistory struct {
 }
 
 func (r *linearKeys) step(c *Client, client int) ledger.Outcome {
-	time.Sleep(linearBeat - time.Since(r.began)%linearBeat)
+	r.load.awaitBeat(c)
 	verbs := []linear.Verb{linear.Read, linear.Write, linear.Add, linear.Swap}
 	h, index, op := r.call(linear.Op{Client: client, Verb: verbs[c.Rand.IntN(len(verbs))], Amount: 1})
 	reply, outcome := c.Do("AT", append([]any{"LINEAR"}, linearCommand(h.key, op)...)...)

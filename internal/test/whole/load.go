@@ -13,6 +13,13 @@ import (
 // reconnectOdds makes a client change its node once in so many steps.
 const reconnectOdds = 100
 
+const (
+	// beat is the interval of awaitBeat.
+	beat = 400 * time.Millisecond
+	// clientRoundTrip is the longest round trip between a client and a node, or within a datacenter.
+	clientRoundTrip = 600 * time.Microsecond
+)
+
 // Workload adds clients to a load, with Repeat, and checks, with AtEnd.
 type Workload func(*Load)
 
@@ -92,6 +99,13 @@ func (l *Load) Repeat(name string, pause time.Duration, step func(*Client) ledge
 
 // isErrorReply leaves out the failures of connections, since a client may also try a node that has left or has restarted.
 func isErrorReply(o ledger.Outcome) bool { return o == ledger.Refused || o == ledger.Timeout }
+
+// awaitBeat waits for a moment at which other clients send a command too. Commands are so short in virtual time that they would rarely
+// overlap otherwise. The clients differ by up to a few round trips, so that a command meets each phase of another command.
+func (l *Load) awaitBeat(c *Client) {
+	spread := 4*clientRoundTrip + 4*l.options.DatacenterDelay + 2*l.options.SyncTime
+	time.Sleep(time.Until(time.Now().Truncate(beat).Add(beat)) + time.Duration(c.Rand.Int64N(int64(spread))))
+}
 
 // Thin makes the clients run only one of n steps, so that a long wait takes little CPU time. 1 restores their rate.
 func (l *Load) Thin(n int) { l.thinning.Store(int64(n)) }

@@ -13,8 +13,6 @@ const (
 	wakeLimit = 3 * time.Second
 	// blockTime is long enough for a pop to block in a healthy cluster, or for its job to be given back.
 	blockTime = 150 * time.Millisecond
-	// clientRoundTrip is the longest round trip between a client and a node.
-	clientRoundTrip = 600 * time.Microsecond
 )
 
 // Waiters is a workload of workers that wait without a timeout, each at a new list. It checks that no wake-up is lost, and that no job goes
@@ -67,7 +65,7 @@ func (w *waiter) pop() (end func(), connected bool) {
 	}, true
 }
 
-// returns reports whether the pop returns within some time, or the story ends.
+// returns reports whether the pop returns within some time.
 func (w *waiter) returns(within time.Duration) bool {
 	select {
 	case <-w.popped:
