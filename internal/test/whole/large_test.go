@@ -20,11 +20,12 @@ import (
 
 // largeOptions describe a cluster in three racks. The variable NODES is its size.
 func largeOptions(t *testing.T) whole.Options {
-	if testing.Short() {
-		t.Skip("a large cluster takes minutes")
+	nodes := harness.Number(t, "NODES", 0, 0)
+	if nodes == 0 {
+		t.Skip("a large cluster takes minutes and gigabytes: set NODES, or run make system NAME=large-cluster")
 	}
 	return whole.Options{
-		Nodes: harness.Number(t, "NODES", 100, 100), Racks: 3, Seed: testseed.First(),
+		Nodes: nodes, Racks: 3, Seed: testseed.First(),
 		Settings: whole.Settings{"partition.slots": "16", "durability": "always"},
 	}
 }
