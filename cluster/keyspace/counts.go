@@ -31,6 +31,8 @@ type Counts struct {
 type slotTable [object.SlotCount]slotCounts
 
 // noKeys stands in for the table of a database that has had no key. Nothing writes to it, so its pages take no memory.
+//
+//lint:global only read
 var noKeys slotTable
 
 // table returns the counts of a database for reading.
