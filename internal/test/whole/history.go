@@ -7,6 +7,8 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,8 +20,8 @@ import (
 var showHistory = flag.Bool("history", false, "print the history of each story, also if it passes")
 
 const (
-	// keptLines is how many lines of history are printed at least, counted back from the first failure.
-	keptLines = 20_000
+	// printedLines is how many lines of history are printed, counted back from the first failure.
+	printedLines = 20_000
 	// keptFailures is how many failures are printed.
 	keptFailures = 20
 )
@@ -27,17 +29,26 @@ const (
 // history is what has happened in a story.
 type history struct {
 	seed uint64
+	// lines has the commands, logs and events until the first failure. It is a file, so that it outlasts a panic of a node.
+	lines *os.File
 
 	mu       sync.Mutex
 	began    time.Time
 	ended    bool
-	lines    []string // commands, logs and events, until the first failure
 	events   []string
 	failures []string
 	warnings map[string]int
 }
 
-func newHistory(seed uint64) *history { return &history{seed: seed, warnings: map[string]int{}} }
+func newHistory(t *testing.T, seed uint64) *history {
+	lines, err := os.Create(filepath.Join(t.TempDir(), "history"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = lines.Close() }) // the file is deleted anyway
+	t.Logf("after a panic, the faults and the history of seed %d are in %s", seed, lines.Name())
+	return &history{seed: seed, lines: lines, warnings: map[string]int{}}
+}
 
 func (h *history) begin() {
 	h.mu.Lock()
@@ -60,11 +71,8 @@ func (h *history) add(text string, keep func(line string)) {
 		return
 	}
 	line := fmt.Sprintf("%10.4f %s", time.Since(h.began).Seconds(), text)
-	if len(h.lines) == 2*keptLines && !*showHistory {
-		h.lines = slices.Delete(h.lines, 0, keptLines)
-	}
 	if len(h.failures) == 0 || *showHistory {
-		h.lines = append(h.lines, line)
+		_, _ = fmt.Fprintln(h.lines, line) // the events and the failures are in memory too
 	}
 	if keep != nil {
 		keep(line)
@@ -74,7 +82,14 @@ func (h *history) add(text string, keep func(line string)) {
 func (h *history) print(w io.Writer) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	_, _ = fmt.Fprintf(w, "History:\n%s\n\nFaults and events of seed %d:\n%s\n", strings.Join(h.lines, "\n"), h.seed, strings.Join(h.events, "\n"))
+	text, err := os.ReadFile(h.lines.Name())
+	lines := slices.Collect(strings.Lines(string(text)))
+	if err != nil {
+		lines = []string{err.Error()}
+	} else if !*showHistory {
+		lines = lines[max(len(lines)-printedLines, 0):]
+	}
+	_, _ = fmt.Fprintf(w, "History:\n%s\nFaults and events of seed %d:\n%s\n", strings.Join(lines, ""), h.seed, strings.Join(h.events, "\n"))
 }
 
 // report fails the test if the story has failed. REQUIRES: the story has ended.

@@ -58,7 +58,7 @@ func Run(t *testing.T, o Options, story func(*Cluster)) {
 	if err := prepareDisks(o); err != nil {
 		t.Fatal(err)
 	}
-	h := newHistory(o.Seed)
+	h := newHistory(t, o.Seed)
 	defer func() { h.report(t) }()
 	var beats atomic.Int64
 	defer watch(&beats, h)()
