@@ -251,7 +251,8 @@ func TestBoundOnARing(t *testing.T) {
 				left++
 			}
 		}
-		if left < keys*45/100 || left > keys*52/100 {
+		const overshoot = 100 // keys, in both forms: the three primaries evict at once
+		if left < keys/2-overshoot || left > keys*52/100 {
 			t.Errorf("%d of %d keys are left, the bound is half of them", left, keys)
 		}
 		for i, n := range w.Nodes {
