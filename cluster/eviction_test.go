@@ -511,7 +511,9 @@ type primaryOfHot struct {
 	slot object.Slot
 }
 
-func (p primaryOfHot) IsPrimary(slot object.Slot) bool { return slot/16 == p.slot/16 }
+func (p primaryOfHot) IsPrimary(slot object.Slot) bool {
+	return int(slot)/benchSlots() == int(p.slot)/benchSlots()
+}
 
 // A primary whose keys are all in use waits while other primaries evict idle keys. It evicts its own keys if they do not.
 func TestPrimaryOfUsedKeysYields(t *testing.T) {
@@ -525,7 +527,7 @@ func TestPrimaryOfUsedKeysYields(t *testing.T) {
 		host := newEvictionHost(n)
 		first, _ := hot.call(b, 0, nil)
 		e := evict.New(evict.Options{
-			Node: primaryOfHot{host, host, first.Slot}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: 16, Now: n.clock.Read, Secret: n.secret,
+			Node: primaryOfHot{host, host, first.Slot}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: benchSlots(), Now: n.clock.Read, Secret: n.secret,
 		})
 		host.evicted = e.Evicted
 		e.SetLimit(evict.Limit{Bytes: n.DataBytes() / 2, Policy: evict.AllKeysLRU.String(), Samples: 5})

@@ -24,7 +24,8 @@ func testUnreadableDatabaseRow(t *testing.T) {
 	}
 	b := start(t, store, nil, 0)
 	defer b.node.Close()
-	for slot, bad := range map[object.Slot]bool{0: true, 15: true, 16: false} {
+	next := object.Slot(benchSlots()) // the first slot of the second partition
+	for slot, bad := range map[object.Slot]bool{0: true, next - 1: true, next: false} {
 		c, _ := b.call("k", true, func(m *object.Mutation, _ *object.Input) { m.Set(0, []byte("v"), 0) })
 		c.Slot = slot
 		b.node.Start(c)

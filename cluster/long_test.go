@@ -37,7 +37,7 @@ func TestElementsOfALongHash(t *testing.T) { synctest.Test(t, testElementsOfALon
 
 func testElementsOfALongHash(t *testing.T) {
 	n, err := NewNode(Options{
-		Store: memstore.WithLock(memstore.New()), ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil },
+		Store: memstore.WithLock(memstore.New()), ID: 1, Inc: 2, SlotsPerPartition: benchSlots(), RaiseCeiling: func(object.HLC) error { return nil },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
@@ -72,8 +73,9 @@ func start(t testing.TB, store *heldStore, counts []byte, ceiling object.HLC) *b
 	needVirtualTime(t)
 	b := &bench{t: t, store: store}
 	n, err := NewNode(Options{
-		Store: store, ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 16, Counts: counts, Ceiling: ceiling,
-		RaiseCeiling: func(h object.HLC) error { b.raise.Store(int64(h)); return nil },
+		Store: store, ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, Counts: counts, Ceiling: ceiling,
+		SlotsPerPartition: benchSlots(),
+		RaiseCeiling:      func(h object.HLC) error { b.raise.Store(int64(h)); return nil },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -81,6 +83,9 @@ func start(t testing.TB, store *heldStore, counts []byte, ceiling object.HLC) *b
 	b.node = n
 	return b
 }
+
+// benchSlots returns the slots of each partition of a bench. The short form has fewer partitions, because each one costs time at rest.
+func benchSlots() int { return testseed.Size(16, 128) }
 
 func (b *bench) call(name string, write bool, do func(*object.Mutation, *object.Input)) (*Call, *op) {
 	o := &op{ref: object.KeyRef{Name: []byte(name)}, do: do}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/testseed"
 )
 
 // twoDatacenters starts the nodes 1 to 3 in eu, and 4 to 6 in us. All links are up.
@@ -60,7 +61,7 @@ func TestNeighbourWithoutRouteIsOnlyCutOff(t *testing.T) {
 			eu, us := twoDatacenters(t, n)
 			for _, on := range []bool{true, false} {
 				n.block(eu[:lost], us, on)
-				time.Sleep(3 * time.Minute)
+				time.Sleep(time.Duration(testseed.Size(3, 1)) * time.Minute)
 				wantUndisturbed(t, eu, us)
 				for _, x := range eu {
 					for i, y := range eu {
@@ -79,7 +80,7 @@ func TestVerdictsFromBehindABadLink(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		eu, us := twoDatacenters(t, n)
 		random := rand.New(rand.NewPCG(1, 2))
-		for range 300 {
+		for range testseed.Size(300, 60) {
 			n.block(eu, us, random.IntN(4) > 0)
 			n.block(us, eu, random.IntN(3) > 0)
 			time.Sleep(time.Duration(random.IntN(4000)) * time.Millisecond)

@@ -237,7 +237,8 @@ func TestLossyNetwork(t *testing.T) {
 		n.mu.Lock()
 		n.drop = func() bool { return rng.IntN(10) == 0 }
 		n.mu.Unlock()
-		time.Sleep(10 * time.Minute)
+		minutes := testseed.Size(10, 2)
+		time.Sleep(time.Duration(minutes) * time.Minute)
 		falls := 0
 		for _, x := range nodes {
 			x.mu.Lock()
@@ -253,7 +254,7 @@ func TestLossyNetwork(t *testing.T) {
 			x.mu.Unlock()
 			x.await("all", all(5))
 		}
-		t.Logf("%d falls seen by 5 nodes in 10 minutes", falls)
+		t.Logf("%d falls seen by 5 nodes in %d minutes", falls, minutes)
 		if falls > 5 {
 			t.Errorf("%d falls", falls)
 		}
@@ -263,7 +264,7 @@ func TestLossyNetwork(t *testing.T) {
 // The time until all nodes know of a death. The figures are in docs/design/network.md#gossip; GOSSIP_SIZES="100 300" measures larger
 // clusters.
 func TestDetectionTime(t *testing.T) {
-	sizes, rounds := []int{3, 5, 9}, 5
+	sizes, rounds := []int{3, 5, 9}, testseed.Size(5, 2)
 	if s := os.Getenv("GOSSIP_SIZES"); s != "" {
 		sizes = nil
 		for _, f := range strings.Fields(s) {

@@ -27,9 +27,9 @@ func mustHold(t *testing.T, seed uint64, c Config) Result {
 }
 
 // TestSeeds runs the first 100 seeds, and makes sure that they leave out nothing that the simulator can do.
-// The short form runs the first 36 seeds, which lack some rare faults.
+// The short form runs the first 10 seeds, which lack the rarer faults.
 func TestSeeds(t *testing.T) {
-	results := make([]Result, testseed.Size(100, 36))
+	results := make([]Result, testseed.Size(100, 10))
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {

@@ -148,7 +148,7 @@ func TestHandshakesDoNotWaitForCertificateFiles(t *testing.T) {
 		}
 	}
 	testcert.Replace(t, newCert, cert)
-	if !holds(t, c.afterLook(now), newCert) {
+	if !holds(t, c.afterLook(time.Time{}), newCert) { // a new look would wait at the empty pipe
 		t.Error("the certificate that came late is not in use")
 	}
 }

@@ -23,6 +23,7 @@ func startSteadyRing(t *testing.T, size int) *harness.Ring {
 // TestRingSteps takes the steps of every client on a steady ring: those that know of clusters on the cluster port, the others
 // on the forwarding port of one node.
 func TestRingSteps(t *testing.T) {
+	t.Parallel()
 	node := newModules(t.TempDir())
 	for _, size := range ringSizes() {
 		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {
@@ -63,6 +64,7 @@ func knowsClusters(name string) bool {
 
 // TestRingTools is what redis-cli and redis-benchmark say of a steady ring, and what MOVED there is.
 func TestRingTools(t *testing.T) {
+	t.Parallel()
 	path := harness.Tool(t, "redis-cli")
 	for _, size := range ringSizes() {
 		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {
