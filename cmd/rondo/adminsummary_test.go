@@ -99,6 +99,16 @@ func TestStatusOfAHundredNodesIsShort(t *testing.T) {
 	}
 }
 
+func TestRackWithHangingDisksIsNotDown(t *testing.T) {
+	p := ringInRacks(100)
+	for i := 1; i < len(p.Members); i += 3 {
+		p.Members[i].Alive, p.Members[i].Sickness = false, "disk-hanging"
+	}
+	if text := statusText(p, false); strings.Contains(text, "is down") || !strings.Contains(text, "SICK(disk-hanging)") {
+		t.Error(text)
+	}
+}
+
 func TestStatusOfASmallClusterListsEachNode(t *testing.T) {
 	p := ringInRacks(adminapi.ManyNodes)
 	for i := 0; i < len(p.Members); i += 3 {

@@ -19,9 +19,10 @@ type Rack struct {
 	Members []Member
 }
 
-// Down reports whether a named rack has several members, and none of them is alive.
+// Down reports whether a named rack has several members, and none of them is alive or sick. A member with a hanging disk runs, but is not Alive.
 func (r Rack) Down() bool {
-	return len(r.Members) > 1 && r.Members[0].Rack != "" && !slices.ContainsFunc(r.Members, func(m Member) bool { return m.Alive })
+	runs := func(m Member) bool { return m.Alive || m.Sickness != "" }
+	return len(r.Members) > 1 && r.Members[0].Rack != "" && !slices.ContainsFunc(r.Members, runs)
 }
 
 // Racks returns the members by rack, in the order of the racks' names.
