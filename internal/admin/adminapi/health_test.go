@@ -185,7 +185,6 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// Node 3 is down, so each further fault costs a partition its quorum.
 func TestManyObstaclesAreCounted(t *testing.T) {
 	p := &Ring{State: StateWaiting}
 	for i := range 100 {
@@ -196,6 +195,7 @@ func TestManyObstaclesAreCounted(t *testing.T) {
 	}
 }
 
+// Node 3 is down, so each further fault costs a partition its quorum.
 func TestOnlyServingReplicasCount(t *testing.T) {
 	type ids = []object.NodeID
 	alive := map[object.NodeID]bool{1: true, 2: true}

@@ -5,10 +5,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/rondokv/rondo/internal/admin/advise"
 )
 
 // ManyNodes is the size above which texts for people summarize the nodes of a cluster.
-const ManyNodes = 20
+const ManyNodes = advise.ManyNodes
 
 // Large reports whether the ring has too many nodes to describe each of them. Waiting nodes count.
 func (p *Ring) Large() bool { return len(p.Members)+len(p.Waiting) > ManyNodes }

@@ -33,10 +33,13 @@ func (a *advisor) warn() {
 	a.abridge()
 }
 
+// ManyNodes is the size above which a cluster is too large for a finding about each node.
+const ManyNodes = 20
+
 // abridge keeps only the first few findings with each code in a large cluster, where one fault can concern dozens of nodes.
 func (a *advisor) abridge() {
-	const smallCluster, most = 20, 3
-	if len(a.f.Members) <= smallCluster {
+	const most = 3
+	if len(a.f.Members) <= ManyNodes {
 		return
 	}
 	all, seen := map[string]int{}, map[string]int{}
