@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/internal/test/ledger"
 	"github.com/rondokv/rondo/internal/test/whole"
 )
 
@@ -106,6 +107,7 @@ func (p *plan) run(c *whole.Cluster) {
 	for round := 0; ; round++ {
 		n.load.Calm()
 		time.Sleep(calmTime)
+		expectProgress(c)
 		c.Eventf("the clients' steps: %s", n.load.TakeFigures())
 		if round == rounds {
 			break
@@ -113,4 +115,15 @@ func (p *plan) run(c *whole.Cluster) {
 		n.round()
 	}
 	n.load.Finish()
+}
+
+// expectProgress checks that each node of a healthy cluster serves at the first attempt. The workloads allow any step to fail.
+func expectProgress(c *whole.Cluster) {
+	onEachNode(c, func(client *whole.Client, node int) {
+		for _, command := range []string{"INCR", "GET", "DEL"} {
+			if _, outcome := client.Do(command, fmt.Sprint("progress:", node)); outcome != ledger.OK {
+				c.Failf("%s at %s of a healthy cluster: %s", command, client.Node(), outcome)
+			}
+		}
+	})
 }
