@@ -95,6 +95,21 @@ func TestPeerAboveTheMovingCeiling(t *testing.T) {
 	})
 }
 
+// A new member takes its time from a message only if the message agrees with its wall clock. A delayed message does not.
+func TestNewMemberBlamesNoPeerBeforeItHasTheTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := silentWithoutTime(t, newHeldStore(), 3, 0, raised)
+		defer n.Close()
+		sent := object.HLCOf(time.Now().Add(-10 * time.Second).UnixMilli())
+		header := wire.Header{Epoch: uint64(n.Ring().Epoch()), HLC: sent, ID: 1, Asker: 9, Budget: 800}
+		n.Receive(2, []wire.Message{&wire.Read{Header: header}})
+		synctest.Wait()
+		if n.Doubted(2) || n.Drifts()[2] != (Drift{}) {
+			t.Errorf("the peer is blamed: %+v", n.Drifts()[2])
+		}
+	})
+}
+
 // A peer whose clock is ahead by more than the accepted drift is refused and named, even if its reading is also above the
 // ceiling, which is the usual case. A peer that is ahead by less is not refused.
 func TestPeerWhoseClockIsAhead(t *testing.T) {

@@ -150,8 +150,8 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 	switch e.Kind {
 	case dynamo.EventDrift:
 		var drift *hlc.DriftError
-		if !errors.As(e.Err, &drift) {
-			break // this node's ceiling has no room for the reading now; the peer will send it again
+		if !errors.As(e.Err, &drift) || !n.clock.HasTime() {
+			break // the cause is this node's ceiling or its start; the peer will send the reading again
 		}
 		n.view.RefuseClock(e.Peer)
 		if n.drifts.note(e.Peer, drift.Ahead, n.Time()) {

@@ -19,6 +19,15 @@ import (
 // silent makes a node of a ring of three whose other nodes are alive but never answer.
 func silent(t *testing.T, store Store, replicas int, timeout time.Duration, raise func(object.HLC) error) *Node {
 	t.Helper()
+	n := silentWithoutTime(t, store, replicas, timeout, raise)
+	confirmTime(n)
+	saveAuditRecords(n)
+	return n
+}
+
+// silentWithoutTime is silent for a new member that has not learned the time yet.
+func silentWithoutTime(t *testing.T, store Store, replicas int, timeout time.Duration, raise func(object.HLC) error) *Node {
+	t.Helper()
 	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: replicas, SlotsPerPartition: 512})
 	if err != nil {
 		t.Fatal(err)
@@ -30,8 +39,6 @@ func silent(t *testing.T, store Store, replicas int, timeout time.Duration, rais
 	if err != nil {
 		t.Fatal(err)
 	}
-	confirmTime(n)
-	saveAuditRecords(n)
 	return n
 }
 

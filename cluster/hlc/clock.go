@@ -178,6 +178,11 @@ func (c *Clock) raiseLatest(h object.HLC) {
 	}
 }
 
+// HasTime reports whether the clock has left the time at which a new member starts. Until then, every peer seems to be ahead.
+func (c *Clock) HasTime() bool {
+	return c.Confirmed() || c.Physical().UnixMilli() > firstMemberTime+(24*time.Hour).Milliseconds()
+}
+
 // Latest returns the latest reading issued or observed. A clean stop leaves a ceiling above it.
 func (c *Clock) Latest() object.HLC { return object.HLC(c.last.Load()) }
 
