@@ -66,8 +66,7 @@ func (m *Membership) relay(c *RingView, v gossip.View) {
 // downLevel returns the level at which the loss of a member is logged. The end of a leave is no fault, neither at the other members
 // nor at the node that has left.
 func (m *Membership) downLevel(c *RingView, g *gossip.Member) slog.Level {
-	leaves := c.Member(g.ID).Leaving || !c.Document.Stays(ring.NodeID(g.ID))
-	if m.Gone() || leaves && g.State == gossip.Left {
+	if m.Gone() || c.Document.Departs(c.Member(g.ID)) && g.State == gossip.Left {
 		return slog.LevelInfo
 	}
 	return slog.LevelWarn

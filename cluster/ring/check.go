@@ -230,6 +230,11 @@ func findMember(members []Member, id NodeID) (int, bool) {
 	return slices.BinarySearchFunc(members, id, func(m Member, id NodeID) int { return cmp.Compare(m.ID, id) })
 }
 
+// Departs reports whether a member is on its way out: it will own nothing once the plan is done.
+func (d *Document) Departs(m *Member) bool {
+	return m.Leaving || d.Plan != nil && !slices.ContainsFunc(d.Plan.Target, func(t Target) bool { return t.ID == m.ID && !t.Leaving })
+}
+
 // Stays reports whether a node is a member once the plan is done. After a recovery the lost nodes are members until then, but no node
 // talks to them.
 func (d *Document) Stays(id NodeID) bool {

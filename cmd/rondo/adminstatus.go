@@ -281,7 +281,7 @@ func movesText(m *adminapi.Member) string {
 	if all := m.PartitionsDone + m.PartitionsLeft; all > 0 {
 		text = fmt.Sprintf("%d/%d, %s", m.PartitionsDone, all, megabytes(m.BytesDone))
 	}
-	if m.Leaving {
+	if m.Leaving || m.Departing {
 		text += ", leaving"
 	}
 	return text

@@ -52,7 +52,7 @@ func urgencyOf(p *adminapi.Ring, m *adminapi.Member) urgency {
 		return absent
 	case memberState(m) != "up", m.Unwritable != "", m.Damaged, m.ClosedPartitions > 0, m.TimeUnconfirmed:
 		return faulty
-	case m.Leaving:
+	case m.Leaving, m.Departing:
 		return leaving
 	case m.MovesEpoch == p.Epoch && m.PartitionsLeft > 0:
 		return moving

@@ -73,7 +73,7 @@ func TestStatusOfAHundredNodesIsShort(t *testing.T) {
 		"ten nodes join": {each(90, 1, copying), []string{"waits for copies: db91, db92, db93 and 7 more", "db100 10.0.0.100:6379 up"}},
 		"ten nodes leave": {func(p *ring) {
 			each(0, 1, copying)(p)
-			each(90, 1, func(_ *ring, m *member) { m.Leaving = true })(p)
+			each(90, 1, func(_ *ring, m *member) { m.Departing = true })(p)
 		}, []string{"db100 10.0.0.100:6379 up", "and 90 more with a fault or a move"}},
 		"all nodes clear": {each(0, 1, func(p *ring, m *member) { p.Cleared, p.Clearing, m.PartitionsLeft = false, 300, 3 }), []string{"and 97 more"}},
 		"each node has its own rack": {func(p *ring) {

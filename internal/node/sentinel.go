@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -105,7 +104,7 @@ func (n *Node) sentinelStatus() (s sentinel.Status) {
 	if self == nil {
 		return sentinel.Status{}
 	}
-	if leaves(l.View.Document, self) || n.members.Gossip().Sickness(l.Self).Sick() {
+	if l.View.Document.Departs(self) || n.members.Gossip().Sickness(l.Self).Sick() {
 		s.Condition = min(s.Condition, choice.Avoided)
 	}
 	heard := n.members.Gossip().View()
@@ -135,11 +134,6 @@ func (n *Node) isolated() bool {
 	}
 	n.core.AskAllWithin(ask.Reachable, nil, isolatedAfter)
 	return lacks(cfg.ReadLevel) || lacks(cfg.WriteLevel)
-}
-
-// leaves reports whether a member will be gone after the plan under way.
-func leaves(d *ring.Document, m *ring.Member) bool {
-	return m.Leaving || d.Plan != nil && !slices.ContainsFunc(d.Plan.Target, func(t ring.Target) bool { return t.ID == m.ID && !t.Leaving })
 }
 
 // announced is a bound address, and the address that clients get for it.

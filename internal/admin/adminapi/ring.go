@@ -157,8 +157,9 @@ type Member struct {
 
 	Outboxes []Outbox `json:"outboxes,omitempty"` // as in NodeStats
 
-	Leaving        bool   `json:"leaving,omitempty"`
-	Adopted        uint64 `json:"adopted,omitempty"` // epoch
+	Leaving        bool   `json:"leaving,omitempty"`   // it owns nothing any more
+	Departing      bool   `json:"departing,omitempty"` // it is Leaving, or the plan under way moves all its data away
+	Adopted        uint64 `json:"adopted,omitempty"`   // epoch
 	PartitionsDone uint32 `json:"partitions_done,omitempty"`
 	PartitionsLeft uint32 `json:"partitions_left,omitempty"`
 	BytesDone      uint64 `json:"bytes_done,omitempty"`

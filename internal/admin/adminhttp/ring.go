@@ -221,6 +221,7 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) (adminapi.Rin
 			Description: descriptionOf(a), State: state, Doubt: doubt, NoClusterCommands: g.NoClusterCommands,
 			ID: member.HexID(a.ID), Client: a.Client, Alive: alive[a.ID], Weight: d.Weight, Rack: d.Rack, DC: d.DC,
 			Vnodes: vnodes, Share: float64(vnodes) / float64(p.Partitions*p.Replicas), Firsts: firsts, Primary: primarySlots(t, a.ID), Leaving: d.Leaving,
+			Departing: c.Document.Departs(d),
 		})
 		if s := m.Gossip().Sickness(a.ID); s.Sick() {
 			p.Members[i].Sickness = s.String()
