@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -46,7 +47,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lines.Close() }) // the file is deleted anyway
-	t.Logf("after a panic, the faults and the history of seed %d are in %s", seed, lines.Name())
+	t.Logf("seed %d keeps its history in %s, in case the process ends early", seed, lines.Name())
 	return &history{seed: seed, lines: lines, warnings: map[string]int{}}
 }
 
@@ -116,7 +117,23 @@ func (c *Cluster) Eventf(format string, args ...any) {
 // Failf fails the story, which goes on. Any goroutine may call it.
 func (c *Cluster) Failf(format string, args ...any) {
 	h := c.history
-	h.add("FAILURE: "+fmt.Sprintf(format, args...), func(line string) { h.failures = append(h.failures, line) })
+	h.add("FAILURE: "+caller()+": "+fmt.Sprintf(format, args...), func(line string) { h.failures = append(h.failures, line) })
+}
+
+// caller returns the line that has found a failure: the innermost line of a test, or else the line of a workload.
+func caller() (line string) {
+	for depth := 1; ; depth++ {
+		_, path, number, ok := runtime.Caller(depth)
+		file := filepath.Base(path)
+		switch {
+		case !ok:
+			return line
+		case strings.HasSuffix(file, "_test.go"):
+			return fmt.Sprint(file, ":", number)
+		case line == "" && file != "history.go":
+			line = fmt.Sprint(file, ":", number)
+		}
+	}
 }
 
 // Check fails the story if err is not nil.

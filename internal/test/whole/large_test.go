@@ -23,6 +23,8 @@ func largeOptions(t *testing.T) whole.Options {
 	nodes := harness.Number(t, "NODES", 0, 0)
 	if nodes == 0 {
 		t.Skip("a large cluster takes minutes and gigabytes: set NODES, or run make system NAME=large-cluster")
+	} else if nodes < 10 {
+		t.Fatal("NODES must be at least 10")
 	}
 	return whole.Options{
 		Nodes: nodes, Racks: 3, Seed: testseed.First(),
