@@ -118,7 +118,7 @@ func (n *Node) PeerDown(id object.NodeID) {
 		n.lateness.Down(id)
 	}
 	n.partitions.everyLocked(func(p *partition) {
-		if p.core.Busy() {
+		if p.core.WaitsForPeers() {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { p.core.Unreachable(now, id) }))
 		}
 	})

@@ -136,9 +136,14 @@ func (p *Partition) Stats() Stats {
 	return s
 }
 
-// Busy reports whether operations, hints being delivered, or questions of a transfer are under way: whether it matters that a
-// node was found dead.
+// Busy reports whether operations, hints being delivered, or questions of a transfer are under way.
 func (p *Partition) Busy() bool { return p.dispatch.ops.All.Len() > 0 || p.busyBesideTable() }
+
+// WaitsForPeers reports whether the partition needs a call of Unreachable. An idle partition may still ask for a permission, as after
+// writes behind a fence, or remind its leader of an entry.
+func (p *Partition) WaitsForPeers() bool {
+	return p.Busy() || p.permission.Asking() || p.voter.Reminds()
+}
 
 func (p *Partition) busyBesideTable() bool {
 	return p.fast.hasOperations() || p.dispatch.txns.HoldsKeys() || p.hints.Replaying() || p.transfers.Exchanging() || p.dispatch.coord.Syncs.Running()

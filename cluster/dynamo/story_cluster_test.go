@@ -582,7 +582,7 @@ func (s *stage) suspect(a, other *actor, dead bool) {
 		return
 	}
 	a.suspects[other.id] = dead
-	if dead && a.p != nil {
+	if dead && a.p != nil && a.p.WaitsForPeers() { // as the driver does
 		s.step(a, "suspects "+other.name, func(p *Partition) { p.Unreachable(s.now, other.id) })
 	}
 }

@@ -300,11 +300,14 @@ func (v *Voter) Hurry(now timing.Time) {
 
 // PeerDown shortens the pauses between reminders again, since the primary may be another node now.
 func (v *Voter) PeerDown(now timing.Time) {
-	if r := v.reminder; r != nil && r.first != 0 {
+	if r := v.reminder; v.Reminds() {
 		r.restart(min(r.at, now+remindAfter))
 		v.Wake()
 	}
 }
+
+// Reminds reports whether a reminder is due at some time.
+func (v *Voter) Reminds() bool { return v.reminder != nil && v.reminder.first != 0 }
 
 // Wake lets the next tick come when the register needs it.
 func (v *Voter) Wake() {
