@@ -95,7 +95,7 @@ growth: ## measure a node while its number of keys grows
 	$(call measure,scale,TestGrowth)
 kubernetes: tools-kubernetes ## scale, restart and upgrade under load on a real Kubernetes (root, cgroup v1)
 	REQUIRE_TOOLS=1 ASSERTIONS=off .ci/system kubernetes -parallel 4 $(ARGS)
-large-cluster: ## 100 whole nodes (NODES) in virtual time: faults, changes, and costs beside 30 nodes (4 GB)
+large-cluster: ## 100 whole nodes (NODES) in virtual time: faults, changes, and costs beside 30 nodes (5 GB)
 	NODES=$(or $(NODES),100) GOGC=100 VERBOSE=1 .ci/gotest -count=1 -timeout 0 ./internal/test/whole -run TestLarge $(ARGS)
 large-nodes: ## measure background work and joins on large nodes
 	$(call measure,scale,TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost)
