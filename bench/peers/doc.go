@@ -1,5 +1,5 @@
 // Peers measures three replicas of Rondo, Redis, etcd, MongoDB and Cassandra, each through its usual Go driver. Run it with
-// make bench NAME=peers, which also installs the servers. docs/benchmarks.md explains the settings and the guarantees.
+// make bench NAME=peers, which also installs the servers. docs/design/benchmarks.md explains the settings and the guarantees.
 //
 // It is a module of its own, so that Rondo depends on none of the drivers. Each system has one file with its settings and its driver.
 // The measurement is in internal/tool/rival, where make test reaches it.

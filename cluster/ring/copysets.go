@@ -99,7 +99,7 @@ func oldCopysets(l *layout, old *Ring) (was copyset.Placement, kinds []int) {
 	return was, kinds
 }
 
-// The range and the default of Options.Peers. docs/placement.md gives the reasons for the default.
+// The range and the default of Options.Peers. docs/design/membership.md gives the reasons for the default.
 const (
 	MinPeers     = 4
 	DefaultPeers = 4

@@ -100,7 +100,7 @@ func (j journey) run(t *testing.T, rnd *rand.Rand) string {
 	return fmt.Sprintf("%s\t%.1f\t%d\t%.2f\t%.2f\t%.3f\t", j.name, mean(peers), slices.Max(peers), mean(moves), slices.Max(moves), slices.Max(fills))
 }
 
-// TestGrowAndShrink prints the figures of docs/placement.md.
+// TestGrowAndShrink prints the figures of docs/design/membership.md.
 func TestGrowAndShrink(t *testing.T) {
 	journeys := []journey{
 		{name: "no racks", peers: 4, step: 1, anyLeaves: true, mostMoves: 1.8},

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The assumptions of the model in docs/placement.md.
+// The assumptions of the model in docs/design/membership.md.
 const (
 	hoursPerYear     = 8760.0
 	deathsPerYear    = 0.05 // of one node, with its data
@@ -59,7 +59,7 @@ func (e exposure) risk(terabytes float64) risk {
 	}
 }
 
-// TestRisk prints the table of docs/placement.md, and checks that no other limit is safer than the default.
+// TestRisk prints the table of docs/design/membership.md, and checks that no other limit is safer than the default.
 func TestRisk(t *testing.T) {
 	if testing.Short() {
 		t.Skip("computes the risks of up to 100 nodes")

@@ -69,7 +69,7 @@ func TestUndoFlushAll(t *testing.T) {
 	}
 }
 
-// TestCostOfReplay logs the figures of docs/backup.md.
+// TestCostOfReplay logs the figures of docs/design/backup.md.
 func TestCostOfReplay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it is a measurement")

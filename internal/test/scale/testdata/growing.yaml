@@ -1,5 +1,5 @@
 # The commands that may take more messages in a larger cluster. "each" is the limit for each further node, and a question counts as two messages.
-# "Commands that ask all nodes" in docs/commands.md has the same list for users.
+# "Commands that ask all nodes" in docs/design/fanout.md has the same list for users.
 
 - commands: [keys, scan, dbsize, randomkey]
   each: 8
