@@ -6,7 +6,7 @@ func Rondo() Rules {
 		Module: "github.com/rondokv/rondo",
 		Top: []string{
 			"server", "resp", "cluster", "engine", "bench", "conf", "cmd", "embedded", "internal", "deploy", "docs", "go.mod", "go.sum",
-			"Makefile", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE",
+			"Makefile", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE",
 		},
 		Pure: []string{
 			"bench/ycsb", "bench/zipf",
