@@ -1,5 +1,7 @@
 # In the root of the checkout:
 #   docker build -f deploy/container/Dockerfile --build-arg VERSION=$(deploy/package/version) -t rondo .
+# The Helm chart and the manifest expect the chart's version as the tag:
+#   docker tag rondo registry.example.com/rondo:$(sed -n 's/^version: //p' deploy/helm/rondo/Chart.yaml)
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -234,7 +234,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: controller
-        image: "registry.example.com/rondo:latest"
+        image: "registry.example.com/rondo:0.8.0"
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -305,7 +305,7 @@ spec:
           matchLabels: {app.kubernetes.io/name: rondo}
       containers:
       - name: rondo
-        image: "registry.example.com/rondo:latest"
+        image: "registry.example.com/rondo:0.8.0"
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -386,4 +386,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 8db2faa7a61e6be7
+# Checksum: 5d061b1d6670a2a8

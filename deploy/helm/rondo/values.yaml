@@ -6,7 +6,8 @@ fullnameOverride: ""
 
 image:
   repository: registry.example.com/rondo
-  tag: latest
+  # Empty: the version of the chart. The chart and the image must come from the same release.
+  tag: ""
   # Always, IfNotPresent or Never. Empty: the default of Kubernetes.
   pullPolicy: ""
 imagePullSecrets: []

@@ -40,7 +40,7 @@ func TestPlainManifest(t *testing.T) {
 
 // fitToMachine does to the manifest what testdata/small.yaml does to the chart.
 func fitToMachine(manifest string) string {
-	manifest = regexp.MustCompile(`(?m)^( +)image: .*$`).ReplaceAllString(manifest, "${1}image: localhost/rondo\n${1}imagePullPolicy: Never")
+	manifest = regexp.MustCompile(`(?m)^( +)image: ".*:(.*)"$`).ReplaceAllString(manifest, "${1}image: localhost/rondo:${2}\n${1}imagePullPolicy: Never")
 	return strings.NewReplacer("cpu: 500m", "cpu: 50m", "topologyKey: kubernetes.io/hostname", "topologyKey: example.com/none").Replace(manifest)
 }
 

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/internal/version"
 )
 
 // stateVariable names the directory of the Kubernetes on which the tests run. testdata/machine sets it.
@@ -86,6 +87,7 @@ func runOnKubernetes() error {
 }
 
 // gatherPrograms fills state/images for testdata/machine, and unpacks the last release's chart below state/released.
+// The new image has the chart's default tag.
 func gatherPrograms(state string) error {
 	err := os.Mkdir(state+"/released", 0o755)
 	if err != nil {
@@ -95,15 +97,16 @@ func gatherPrograms(state string) error {
 	if err != nil {
 		return err
 	}
-	const script = `new=$1/images/latest
+	const script = `new=$1/images/$4
 install -D "$2" "$1/images/released/rondo"
 git archive "$3" deploy | tar -x -C "$1/released"
 CGO_ENABLED=0 go -C "$1/released/deploy/controller" build -o "$1/images/released/rondo-controller" .
 mkdir "$new"
+ln -s "$new" "$1/programs"
 if [ -n "$RONDO_BIN" ]; then cp "$RONDO_BIN" "$new/rondo"; else go build -o "$new/rondo" ./cmd/rondo; fi
 if [ -n "$CONTROLLER_BIN" ]; then cp "$CONTROLLER_BIN" "$new/rondo-controller"
 else CGO_ENABLED=0 go -C deploy/controller build -o "$new/rondo-controller" .; fi`
-	cmd := exec.Command("sh", "-ec", script, "sh", state, released, harness.LastCommit)
+	cmd := exec.Command("sh", "-ec", script, "sh", state, released, harness.LastCommit, version.Number)
 	cmd.Dir, cmd.Stderr = checkout("."), os.Stderr
 	return cmd.Run()
 }

@@ -100,7 +100,7 @@ func TestUpgrade(t *testing.T) {
 	s.step("helm upgrade rondo %q --reuse-values --set replicaCount=3", released) // keeps the volume of rondo-3
 	s.awaitMembers(founders)
 
-	s.upgrade("image.tag=latest")
+	s.upgrade("image.tag=") // the chart's version
 	s.awaitMembers(founders)
 	s.expect(s.dialer.forwardPort(), "CONFIG GET maxclients", "5000")
 	s.upgrade("replicaCount=5")

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/test/harness"
 	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/internal/version"
 )
 
 const (
@@ -65,6 +66,9 @@ func TestChartRendersItsValues(t *testing.T) {
 		{tier + "tier.endpoint=https://s3.test", `RONDO_TIER_ENDPOINT, value: "https://s3.test"`},
 		{tier + "tier.credentialsSecret=a", `RONDO_TIER_SECRET_KEY, valueFrom: {secretKeyRef: {name: "a"`},
 		{"settings.tier.location=s3://cold,settings.tier.local-bytes=6gb,backup.credentialsSecret=a", "local-bytes: 6gb"},
+		{"image.repository=a/rondo", `image: "a/rondo:` + version.Number + `"`},
+		{"image.repository=a/rondo,image.tag=", `image: "a/rondo:` + version.Number + `"`},
+		{"image.repository=a/rondo,image.tag=mine", `image: "a/rondo:mine"`},
 		{"podLabels.team=shop", "team: shop"},
 		{"service.type=NodePort", "type: NodePort"},
 		{"standalone=true", "replicas: 1\n"},

@@ -17,7 +17,7 @@ securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
 {{- end }}
 
 {{- define "rondo.container" -}}
-image: {{ print .Values.image.repository ":" .Values.image.tag | quote }}
+image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.Version) | quote }}
 {{- with .Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
