@@ -86,11 +86,12 @@ func TestIdlePingGoesWithAPong(t *testing.T) {
 		k.mu.Lock()
 		k.ping.at -= 600 * time.Millisecond // the two nodes are out of step
 		k.mu.Unlock()
-		writes := func() uint64 { return nodes[0].links.Stats()[0].Writes + nodes[1].links.Stats()[0].Writes }
-		before := writes()
-		time.Sleep(200 * time.Second)
-		if got := writes() - before; got > 310 {
-			t.Errorf("%d writes in 100 rounds", got)
+		before := nodes[1].links.Stats()[0]
+		time.Sleep(1200 * time.Millisecond) // the first node's ping is due meanwhile, and the second node's is not
+		after := nodes[1].links.Stats()[0]
+		writes, beats := after.Writes-before.Writes, int(after.BytesOut-before.BytesOut)/len(appendBeat(nil, kindPing, 1))
+		if writes != 1 || beats != 2 {
+			t.Errorf("the second node has sent %d pings and pongs in %d writes, want 2 in 1", beats, writes)
 		}
 	})
 }
