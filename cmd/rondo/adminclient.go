@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -122,13 +121,13 @@ func bar[N int | uint64](done, all N) string {
 }
 
 // bindNode adds the flags that say which node a command asks, as which user, and how it verifies that node. A flag wins over the file of --config,
-// and that file wins over the variables. It sets cmd.PreRunE.
+// and that file wins over the variables. Without any of them, see localClient. It sets cmd.PreRunE.
 func (o *adminFlags) bindNode(cmd *cobra.Command) {
 	var caFile, file, user string
 	f := cmd.Flags()
 	f.StringVar(&o.addr, "addr", adminapi.DefaultAddr, "any member: its client address or admin address, a host, or a redis:// or https:// URL (or "+conf.AddrEnv+")")
 	f.StringVar(&caFile, "cacert", "", "PEM file of the authority that signed the node's certificate; turns TLS on (or "+conf.CACertEnv+")")
-	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the password from")
+	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the password from (default: "+packageFile+", if no other node is named or answers)")
 	f.StringVar(&user, "user", "", "ACL user to log in as, in place of the default user")
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		c := adminapi.Client{Addr: o.p.variable(conf.AddrEnv), Trust: adminapi.Trust{CAFile: o.p.variable(conf.CACertEnv)}}
@@ -139,6 +138,11 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 			}
 			if err != nil {
 				return fmt.Errorf("--config: %w", err)
+			}
+		}
+		if !f.Changed("addr") && cmp.Or(c.Addr, c.Trust.CAFile, caFile) == "" {
+			if c = o.p.localClient(cmd.Context(), o.addr); user != "" {
+				c.Fallback = nil
 			}
 		}
 		if f.Changed("addr") || c.Addr == "" {
@@ -203,23 +207,14 @@ func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
 		host = "127.0.0.1"
 		// Without its data directory, the node runs on another machine.
 		if _, err := os.Stat(cfg.Dir); err != nil && cfg.Advertise != "" {
-			if host, _, err = net.SplitHostPort(cfg.Advertise); err != nil {
-				host = strings.Trim(cfg.Advertise, "[]")
-			}
+			host = advertisedHost(cfg)
 		}
 	}
 	c := adminapi.Client{Addr: net.JoinHostPort(host, port), Password: cfg.RequirePass}
 	if cfg.TLSCert == "" {
 		return c, nil
 	}
-	c.Trust = adminapi.Trust{CAFile: caFile, CertFile: cfg.TLSCert}
-	for _, dir := range []string{filepath.Dir(cfg.TLSCert), cfg.PeerTLS} {
-		file := filepath.Join(dir, "ca.crt")
-		if _, err := os.Stat(file); err == nil && dir != "" {
-			c.Trust.CAFile = file
-			break
-		}
-	}
+	c.Trust = adminapi.Trust{CAFile: cmp.Or(authorityOf(cfg), caFile), CertFile: cfg.TLSCert}
 	return c, nil
 }
 

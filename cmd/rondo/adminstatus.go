@@ -28,9 +28,9 @@ const (
 func newStatus(p process) *cobra.Command {
 	cmd := newRingStatus(p)
 	cmd.Short, cmd.SuggestFor = "Show the health of a cluster, and the next step", []string{"health", "info", "ping"}
-	cmd.Example = `  rondo status                        # a local node with the default ports
+	cmd.Example = `  rondo status                        # this machine's node
   rondo status --addr 127.0.0.1:7001  # the cluster of rondo dev
-  rondo status --check --config /etc/rondo/rondo.yml`
+  rondo status --check`
 	return cmd
 }
 

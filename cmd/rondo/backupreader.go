@@ -100,7 +100,7 @@ func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merg
 	case local:
 		return localMembers(r.names)
 	}
-	l, err := conf.Load(cmd.Flags(), "", r.p.env)
+	l, err := r.p.repositorySettings(cmd, r.location != "")
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,8 @@ func newRepository(p process) *cobra.Command {
 To make a backup, use rondo admin backup.
 
 The S3 endpoint and credentials come from --config, the backup.* flags, the RONDO_BACKUP_*
-variables, or the standard AWS variables and credentials file.`,
+variables, or the standard AWS variables and credentials file. If nothing names a repository,
+the settings come from /etc/rondo/rondo.yml.`,
 		Args: knownCommand,
 		RunE: helpAndFail,
 	}
@@ -61,7 +62,7 @@ func isRepositorySetting(s conf.Setting) bool {
 
 // open opens the repository in the first argument, or else that in backup.to.
 func (o *repositoryFlags) open(cmd *cobra.Command, args []string) (*repository.Repository, error) {
-	l, err := conf.Load(cmd.Flags(), "", o.p.env)
+	l, err := o.p.repositorySettings(cmd, len(args) > 0)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +92,7 @@ func newBackupList(p process) *cobra.Command {
 	return o.bind(&cobra.Command{
 		Use:     "list [location]",
 		Short:   "List the backups in a repository, and the restorable times",
-		Example: "  rondo backup list s3://backups/rondo\n  rondo backup list --config /etc/rondo/rondo.yml",
+		Example: "  rondo backup list s3://backups/rondo\n  sudo rondo backup list",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			repo, err := o.open(cmd, args)

@@ -51,9 +51,19 @@ func needHosts(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
+const rackUsage = "rack or availability zone of each HOST, in their order and separated by commas"
+
+func parseNodes(hosts, racks []string) ([]certs.Node, error) {
+	nodes, err := certs.ParseNodes(hosts)
+	if err != nil {
+		return nil, err
+	}
+	return nodes, certs.SetRacks(nodes, racks)
+}
+
 func newCertCreate() *cobra.Command {
-	var users []string
-	var from string
+	var users, racks []string
+	var from, settings string
 	cmd := &cobra.Command{
 		Use:   "create HOST[:PORT]...",
 		Short: "Create an authority, passwords, and a directory for each node of a new cluster",
@@ -64,24 +74,32 @@ TLS. The directory works where it is, and also as /etc/rondo on the node's machi
 HOST is the IP address or DNS name at which clients and other nodes reach the node.
 PORT is its port for clients, by default 6379. No file is overwritten.
 
+The settings that all nodes share, including those of --settings, are kept in
+cluster.yml. rondo cert add copies that file into each later node's rondo.yml.
+
 With --from, the first HOST is a standalone node that keeps its data. All nodes get
 its settings and passwords, and clients need TLS only if they needed it before.`,
-		Example: `  rondo cert create --user app 10.0.0.1 10.0.0.2 10.0.0.3
+		Example: `  rondo cert create --user app --settings shared.yml --rack a,b,c db1 db2 db3
   rondo cert create --user app 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003
   rondo cert create --from rondo.yml 10.0.0.1 10.0.0.2 10.0.0.3`,
 		Args: needHosts,
 	}
 	cmd.Flags().StringArrayVar(&users, "user", nil, "also create this user, who may run all but admin commands; may be given again")
 	cmd.Flags().StringVar(&from, "from", "", "configuration file of a standalone node that grows into this cluster")
-	cmd.MarkFlagsMutuallyExclusive("user", "from")
+	cmd.Flags().StringVar(&settings, "settings", "", "YAML file with further settings for all nodes, such as those of backups")
+	cmd.Flags().StringSliceVar(&racks, "rack", nil, rackUsage)
+	for _, name := range []string{"user", "settings", "rack"} {
+		cmd.MarkFlagsMutuallyExclusive(name, "from")
+	}
 	return certCommand(cmd, func(o certs.Options, args []string) (string, error) {
-		nodes, err := certs.ParseNodes(args)
+		nodes, err := parseNodes(args, racks)
 		if err != nil {
 			return "", err
 		}
 		if from != "" {
 			return growCluster(o, from, nodes)
 		}
+		o.Settings = settings
 		if err := certs.Create(o, nodes, users); err != nil {
 			return "", err
 		}
@@ -151,24 +169,56 @@ func installText(host, files, then string) string {
 }
 
 func newCertAdd() *cobra.Command {
-	return certCommand(&cobra.Command{
+	var racks []string
+	var lost string
+	cmd := &cobra.Command{
 		Use:   "add HOST[:PORT]...",
-		Short: "Create directories for further nodes, which join the cluster",
-		Args:  needHosts,
-	}, func(o certs.Options, args []string) (string, error) {
-		nodes, err := certs.ParseNodes(args)
+		Short: "Create directories for further nodes, which join the cluster or replace a lost node",
+		Long: `Create a directory for each new node, with its certificate and the settings in
+cluster.yml.
+
+With --replace, the new node takes the place of a lost node, and gets its rack,
+datacenter and weight. HOST may be the lost node's own host, as after a dead disk.
+Its rondo.yml is then written again.`,
+		Example: `  rondo cert add 10.0.0.4 --rack a
+  rondo cert add 10.0.0.4 --replace 10.0.0.3`,
+		Args: needHosts,
+	}
+	cmd.Flags().StringSliceVar(&racks, "rack", nil, rackUsage)
+	cmd.Flags().StringVar(&lost, "replace", "", "HOST[:PORT] of the lost node that the new node replaces")
+	return certCommand(cmd, func(o certs.Options, args []string) (string, error) {
+		nodes, err := parseNodes(args, racks)
 		if err != nil {
 			return "", err
 		}
-		if err := certs.Add(o, nodes); err != nil {
+		if cmd.Flags().Changed("replace") {
+			err = replaceNode(o, nodes, lost)
+		} else {
+			err = certs.Add(o, nodes)
+		}
+		if err != nil {
 			return "", err
 		}
 		text := ""
 		for _, n := range nodes {
 			text += "Created " + o.NodeDir(n) + ".\n"
 		}
-		return text + "\n" + startText(o, nodes) + "\nThe cluster admits a new node after 10 seconds.\n", nil
+		if text += "\n" + startText(o, nodes); lost == "" {
+			text += "\nThe cluster admits a new node after 10 seconds.\n"
+		}
+		return text, nil
 	})
+}
+
+func replaceNode(o certs.Options, nodes []certs.Node, lost string) error {
+	if len(nodes) != 1 {
+		return errors.New("--replace: name one new node")
+	}
+	old, err := certs.ParseNodes([]string{lost})
+	if err != nil {
+		return fmt.Errorf("--replace %w", err)
+	}
+	return certs.Replace(o, nodes[0], old[0])
 }
 
 func newCertClient() *cobra.Command {

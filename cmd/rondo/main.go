@@ -31,7 +31,7 @@ import (
 
 func main() {
 	ctx, stop := stopOnSignal(context.Background())
-	code := run(ctx, os.Args[1:], process{env: os.Environ(), in: os.Stdin, out: os.Stdout, err: os.Stderr})
+	code := run(ctx, os.Args[1:], process{env: os.Environ(), in: os.Stdin, out: os.Stdout, err: os.Stderr, nodeFile: packageFile})
 	stop()
 	os.Exit(code)
 }
@@ -42,6 +42,8 @@ type process struct {
 	in  io.Reader // nil: no input
 	out io.Writer // results
 	err io.Writer // logs and errors
+
+	nodeFile string // the configuration file of this machine's node, which need not exist
 }
 
 // variable returns the value of an environment variable; empty if it is not set.

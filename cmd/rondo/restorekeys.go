@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,9 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 			case !r.all && r.options.Keys.All():
 				return errors.New("select keys with --prefix, --db or --all. To restore a whole cluster, use rondo admin restore")
 			case r.to == "":
-				return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
+				if err := r.chooseOwnNode(cmd); err != nil {
+					return err
+				}
 			}
 			r.names = args
 			return r.run(cmd)
@@ -53,13 +56,28 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&r.location, "from", "", "the repository: a directory, or s3://bucket/prefix (default: backup.to)")
-	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster")
+	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster (default: the node of "+packageFile+")")
 	flags.BoolVar(&r.all, "all", false, "select all keys of all databases")
 	flags.BoolVar(&r.replace, "replace", false, "overwrite the keys that exist with their values in the backup")
 	flags.BoolVar(&r.allowEviction, "allow-eviction", false, "succeed although the cluster evicts keys because of maxmemory")
 	r.bind(cmd)
 	r.login.bind(cmd, "to", "target")
 	return endWithTerminal(cmd)
+}
+
+// chooseOwnNode makes this machine's node the target. Another file may describe another cluster, so it needs --to.
+func (r *keyRestore) chooseOwnNode(cmd *cobra.Command) error {
+	l, err := r.p.nodeSettings(nil)
+	if err != nil {
+		return err
+	}
+	if l.File == "" || cmd.Flags().Changed("config") || r.p.variable("RONDO_CONFIG") != "" {
+		return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
+	}
+	login := &r.login.options
+	r.to, login.CA = clientURL(l.Config), cmp.Or(login.CA, authorityOf(l.Config))
+	login.Password = cmp.Or(login.Password, r.p.variable(r.login.variable), l.RequirePass)
+	return nil
 }
 
 func (r *keyRestore) run(cmd *cobra.Command) error {

@@ -19,6 +19,7 @@ const (
 	caCert     = "ca.crt"
 	caKey      = "ca.key"
 	sharedFile = "cluster.yml"
+	nodeFile   = "rondo.yml"
 
 	// DefaultUser is the user whose password is requirepass.
 	DefaultUser = "default"
@@ -32,6 +33,8 @@ type Options struct {
 	Dir  string // the cluster's directory
 	Days int    // the lifetime of new certificates
 	Now  time.Time
+
+	Settings string // for Create: a file with further settings of all nodes; may be empty
 }
 
 func (o Options) until() time.Time { return o.Now.AddDate(0, 0, o.Days) }
@@ -70,6 +73,10 @@ func Create(o Options, founders []Node, users []string) error {
 	if err != nil {
 		return err
 	}
+	added, err := addedSettings(o.Settings)
+	if err != nil {
+		return fmt.Errorf("--settings: %w", err)
+	}
 	passwords := map[string]string{}
 	for _, name := range append([]string{DefaultUser}, users...) {
 		if err := checkName(name); err != nil {
@@ -81,7 +88,7 @@ func Create(o Options, founders []Node, users []string) error {
 		passwords[name] = rand.Text()
 		files = append(files, file{o.PasswordFile(name), []byte(passwords[name] + "\n"), secret})
 	}
-	shared := sharedText(founders, users, passwords)
+	shared := sharedText(founders, users, passwords) + added
 	files = append(files, file{filepath.Join(o.Dir, sharedFile), []byte(shared), secret})
 	return a.writeNodes(o, files, founders, shared)
 }
@@ -105,7 +112,7 @@ func newCluster(o Options) (authority, []file, error) {
 func (a authority) nodeFiles(o Options, n Node, settings []byte) ([]file, error) {
 	dir := o.NodeDir(n)
 	pair, err := a.issue(filepath.Join(dir, "node"), nodeTemplate(n), o)
-	return append(pair, file{filepath.Join(dir, caCert), a.pem(), public}, file{filepath.Join(dir, "rondo.yml"), settings, secret}), err
+	return append(pair, file{filepath.Join(dir, caCert), a.pem(), public}, file{filepath.Join(dir, nodeFile), settings, secret}), err
 }
 
 // writeNodes writes files, and the directories of nodes.
@@ -128,22 +135,35 @@ func Add(o Options, nodes []Node) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(o.Dir, sharedFile)
-	shared, err := os.ReadFile(path)
+	shared, err := readShared(o)
 	if err != nil {
 		return err
+	}
+	return a.writeNodes(o, nil, nodes, shared.forJoining())
+}
+
+// sharedConfig is the content of cluster.yml.
+type sharedConfig struct {
+	text     string
+	settings conf.Loaded
+}
+
+func readShared(o Options) (sharedConfig, error) {
+	path := filepath.Join(o.Dir, sharedFile)
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return sharedConfig{}, err
 	}
 	// The operator may have edited the file. A node without the addresses would begin a cluster of its own.
 	l, err := conf.Load(nil, path, nil)
-	if err != nil {
-		return err
+	if err == nil && l.Join == "" && !foundersKey.Match(text) {
+		err = fmt.Errorf("%s: expected a line that begins with founders: or join:, with the gossip addresses of members", path)
 	}
-	text := foundersKey.ReplaceAllString(string(shared), "join:")
-	if l.Join == "" && text == string(shared) {
-		return fmt.Errorf("%s: expected a line that begins with founders: or join:, with the gossip addresses of members", path)
-	}
-	return a.writeNodes(o, nil, nodes, text)
+	return sharedConfig{string(text), l}, err
 }
+
+// forJoining returns the shared settings of a node that joins.
+func (s sharedConfig) forJoining() string { return foundersKey.ReplaceAllString(s.text, "join:") }
 
 // Client writes the certificate and the key of an application.
 func Client(o Options, name string) error {

@@ -8,7 +8,7 @@
 //
 // A node's directory refers to nothing outside it, so it can be copied to the node's machine.
 //
-// Invariant: only Renew replaces files, and only certificates. The other operations write all their files or none.
+// Invariant: Renew replaces only certificates, and Replace only settings. The other operations write all their files or none.
 //
 // The package verifies no certificate: package peer says which certificates belong to a node.
 package certs

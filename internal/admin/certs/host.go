@@ -17,7 +17,10 @@ const defaultPort = 6379
 type Node struct {
 	Host string // an IP address without brackets, or a DNS name in lower case
 	Port int    // of its cluster port
+	Rack string // may be empty
 
+	dir      string // its data directory; empty: the usual one
+	own      string // further lines of its settings
 	gossip   string
 	sentinel bool // its default Sentinel ports are usable
 }
@@ -54,6 +57,21 @@ func ParseNodes(args []string) ([]Node, error) {
 		nodes[i].sentinel = nodes[i].fitsSentinel(owners)
 	}
 	return nodes, nil
+}
+
+// SetRacks gives each node the rack at its index. Without racks, it does nothing.
+func SetRacks(nodes []Node, racks []string) error {
+	if len(racks) > 0 && len(racks) != len(nodes) {
+		return fmt.Errorf("--rack: expected one rack for each of the %d hosts, separated by commas", len(nodes))
+	}
+	setting, _ := conf.Lookup("rack")
+	for i, rack := range racks {
+		if err := setting.Set(new(conf.Default()), rack); err != nil {
+			return fmt.Errorf("--rack: %w", err)
+		}
+		nodes[i].Rack = rack
+	}
+	return nil
 }
 
 // fitsSentinel reports whether the node's default Sentinel ports are needed neither by a node nor for outgoing connections.

@@ -5,23 +5,26 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/rondokv/rondo/conf"
 )
 
 const nodeSettings = `# The configuration of one node. Start the node with: rondo server --config rondo.yml
 
 # The data is in /var/lib/rondo if this file is in /etc/rondo, and otherwise in "data" beside this file.
-dir: ${data-dir}
+dir: %[3]s
 
 # The port for clients. The node also listens on this port + 1000 (forwarding), + 10000 (peer), + 11000 (gossip) and + 12000 (admin).
-listen: %q
+listen: %[1]q
 
 # The host at which clients and other nodes reach this node. node.crt is valid only for this host.
 advertise: %[2]q
 peer-advertise: %[2]q
 
 # The rack or availability zone. Set it before the first start.
-# rack: zone-a
+%[4]s
 
 # The datacenter. To name it after the first start, use rondo admin ring plan --dc.
 # dc: eu
@@ -54,7 +57,36 @@ requirepass: %q
 const userRules = "~* &* +@all -@admin +role" // some clients of Sentinel check their master with ROLE
 
 func nodeText(n Node, shared string) []byte {
-	return append(fmt.Appendf(nil, nodeSettings, n.listen(), n.Host), shared...)
+	dir, rack := conf.DataDir, "# rack: zone-a"
+	if n.dir != "" {
+		dir = strconv.Quote(n.dir)
+	}
+	if n.Rack != "" {
+		rack = "rack: " + strconv.Quote(n.Rack)
+	}
+	return append(fmt.Appendf(nil, nodeSettings, n.listen(), n.Host, dir, rack), n.own+shared...)
+}
+
+// addedSettings returns the text of the operator's file of shared settings, in a form that can follow sharedText.
+func addedSettings(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	l, err := conf.Load(nil, path, nil)
+	if err != nil {
+		return "", err
+	}
+	for _, name := range []string{"dir", "listen", "advertise", "peer-advertise", "name", "rack", "replace", "founders", "join", "gossip-key", "peer-tls",
+		"tls.cert", "tls.key", "tls.required", "tls.admin-required", "requirepass", "users", "sentinel"} {
+		if conf.IsGiven(l.Source(name)) {
+			return "", fmt.Errorf("%s: remove %s, because this command sets it, or it differs from node to node", l.Source(name), name)
+		}
+	}
+	if !slices.ContainsFunc(conf.Settings(), func(s conf.Setting) bool { return conf.IsGiven(l.Source(s.Name)) }) {
+		return "", nil
+	}
+	text, err := conf.Edited(path, nil, nil)
+	return "\n# From rondo cert create --settings.\n" + string(text), err
 }
 
 func gossipList(nodes []Node) string {

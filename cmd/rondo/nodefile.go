@@ -1,0 +1,126 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/admin/adminapi"
+)
+
+// packageFile is the configuration file of the package's service. A command that names no node and no repository falls back to it.
+const packageFile = "/etc/rondo/rondo.yml"
+
+// nodeSettings returns the settings of this machine's node, under the flags of cmd, which may be nil. Without such a node, their
+// field File is empty.
+func (p process) nodeSettings(cmd *cobra.Command) (conf.Loaded, error) {
+	f, err := os.Open(p.nodeFile)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return conf.Loaded{}, nil
+	case errors.Is(err, fs.ErrPermission):
+		return conf.Loaded{}, fmt.Errorf("you may not read %s, the settings of this machine's node. Run the command with sudo", p.nodeFile)
+	case err != nil:
+		return conf.Loaded{}, err
+	}
+	_ = f.Close() // it was not written
+	if cmd == nil {
+		return conf.Load(nil, p.nodeFile, p.env)
+	}
+	return conf.Load(cmd.Flags(), p.nodeFile, p.env)
+}
+
+// repositorySettings returns the settings of a command that reads a repository. named says that an argument names the repository.
+// The node's file counts only if nothing else names a repository or a file, so that its credentials go to no other place.
+func (p process) repositorySettings(cmd *cobra.Command, named bool) (conf.Loaded, error) {
+	l, err := conf.Load(cmd.Flags(), "", p.env)
+	if err != nil || named || l.File != "" || l.BackupTo != "" {
+		return l, err
+	}
+	return p.nodeSettings(cmd)
+}
+
+// localClient returns the client of a command that names no node. A node that serves plain HTTP at addr, the default address, wins over
+// the node's file. A file that cannot be used causes only a warning, because a node may be about to start at addr.
+func (p process) localClient(ctx context.Context, addr string) adminapi.Client {
+	plain := adminapi.Client{Addr: addr}
+	l, err := p.nodeSettings(nil)
+	if err == nil && l.File == "" {
+		return plain
+	}
+	var own adminapi.Client
+	if err == nil {
+		own, err = clientOfNode(l.Config, "")
+	}
+	switch {
+	case servesPlainHTTP(ctx, addr):
+		if own.Addr == addr && own.Password != "" {
+			plain.Fallback = url.UserPassword("", own.Password)
+		}
+	case err == nil:
+		return own
+	default:
+		printError(p.err, err)
+	}
+	return plain
+}
+
+// servesPlainHTTP reports whether a server accepts connections at addr, and does not ask for TLS. A server that hangs counts.
+func servesPlainHTTP(ctx context.Context, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/admin/nodes", nil)
+	if err != nil {
+		return false
+	}
+	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return ctx.Err() != nil
+	}
+	_ = res.Body.Close() // only the status matters
+	return res.StatusCode != http.StatusUpgradeRequired
+}
+
+// clientURL returns the URL of the cluster port of the node with these settings.
+func clientURL(cfg conf.Config) string {
+	host, port, _ := net.SplitHostPort(cfg.Listen) // conf.Load has checked it
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	if cfg.TLSCert == "" {
+		return "redis://" + net.JoinHostPort(host, port)
+	}
+	if cfg.Advertise != "" { // the certificate has this host
+		host = advertisedHost(cfg)
+	}
+	return "rediss://" + net.JoinHostPort(host, port)
+}
+
+func advertisedHost(cfg conf.Config) string {
+	if host, _, err := net.SplitHostPort(cfg.Advertise); err == nil {
+		return host
+	}
+	return strings.Trim(cfg.Advertise, "[]")
+}
+
+// authorityOf returns the ca.crt among the files of a node with TLS; empty if there is none.
+func authorityOf(cfg conf.Config) string {
+	for _, dir := range []string{filepath.Dir(cfg.TLSCert), cfg.PeerTLS} {
+		file := filepath.Join(dir, "ca.crt")
+		if _, err := os.Stat(file); err == nil && dir != "" && cfg.TLSCert != "" {
+			return file
+		}
+	}
+	return ""
+}

@@ -1,0 +1,58 @@
+package certs
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/rondokv/rondo/conf"
+)
+
+// Replace writes the directory of a node that takes the place of the lost member old. The node gets the present shared settings, and
+// the rack, datacenter, weight and data directory in old's file. If both nodes have the same address, only rondo.yml is written again.
+func Replace(o Options, n, old Node) error {
+	a, err := open(o)
+	if err != nil {
+		return err
+	}
+	shared, err := readShared(o)
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(o.NodeDir(old), nodeFile)
+	if _, err := os.Stat(path); err != nil {
+		return fmt.Errorf("--replace: %w. Name the lost node by the host that it has in %s", err, filepath.Dir(o.NodeDir(old)))
+	}
+	was, err := conf.Load(nil, path, nil)
+	if err != nil {
+		return fmt.Errorf("--replace: %w", err)
+	}
+	n = n.inheriting(was, shared.settings)
+	n.own += fmt.Sprintf("# The lost member whose place this node takes at its first start.\nreplace: %q\n\n", old.Addr())
+	if n.name() == old.name() {
+		return replace(file{path, nodeText(n, shared.forJoining()), secret})
+	}
+	if err := a.writeNodes(o, nil, []Node{n}, shared.forJoining()); err != nil {
+		return err
+	}
+	// Later nodes must find a member even when all the first nodes are gone.
+	address := regexp.MustCompile(`(?m)^((?:founders|join):(?:.*[\s",\[])?)` + regexp.QuoteMeta(old.gossip) + `\b`)
+	return replace(file{shared.settings.File, address.ReplaceAll([]byte(shared.text), []byte("${1}"+n.gossip)), secret})
+}
+
+// inheriting returns n with the settings that are a lost node's own, and that its successor needs.
+func (n Node) inheriting(old, shared conf.Loaded) Node {
+	if n.Rack == "" {
+		n.Rack = old.Rack
+	}
+	if usual, err := filepath.Abs(filepath.Join(filepath.Dir(old.File), "data")); err == nil && old.Dir != usual && conf.IsGiven(old.Source("dir")) {
+		n.dir = old.Dir
+	}
+	for _, name := range []string{"dc", "weight"} {
+		if s, _ := conf.Lookup(name); conf.IsGiven(old.Source(name)) && !conf.IsGiven(shared.Source(name)) {
+			n.own += fmt.Sprintf("%s: %q\n\n", name, s.Get(old.Config))
+		}
+	}
+	return n
+}

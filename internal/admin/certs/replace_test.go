@@ -1,0 +1,64 @@
+package certs
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func withSettings(t *testing.T, text string) Options {
+	t.Helper()
+	o := Options{Dir: filepath.Join(t.TempDir(), "cluster"), Days: 1, Now: time.Now(), Settings: filepath.Join(t.TempDir(), "shared.yml")}
+	check(t, os.WriteFile(o.Settings, []byte(text), secret))
+	return o
+}
+
+func appendTo(t *testing.T, path, text string) {
+	t.Helper()
+	check(t, os.WriteFile(path, append(must(os.ReadFile(path)), text...), secret))
+}
+
+func TestEveryNodeGetsTheSharedSettings(t *testing.T) {
+	o, nodes := withSettings(t, "---\n{backup: {to: 's3://bucket/r', access-key: id, secret-key: key}}"), parse("db1", "adb1", "db3")
+	check(t, SetRacks(nodes, []string{"a", "b", "c"}))
+	check(t, Create(o, nodes, []string{"app"}))
+	appendTo(t, filepath.Join(o.Dir, sharedFile), "durability: always\n")
+	appendTo(t, filepath.Join(o.NodeDir(nodes[0]), nodeFile), "dc: eu\nweight: 2\n")
+	for range 2 { // a disk can die twice
+		check(t, Replace(o, parse("db3")[0], nodes[2]))
+	}
+	check(t, Replace(o, parse("db4")[0], nodes[0]))
+	check(t, Add(o, parse("db5")))
+	for host, want := range map[string][3]string{"adb1": {"b"}, "db3": {"c", "", "db3:6379"}, "db4": {"a", "eu", "db1:6379"}, "db5": {}} {
+		c := settingsOf(t, o, parse(host)[0])
+		if got := [3]string{c.Rack, c.DC, c.Replace}; got != want || (c.Weight == 2) != (host == "db4") || c.BackupTo != "s3://bucket/r" || c.BackupSecretKey != "key" {
+			t.Errorf("%s: %+v", host, c)
+		}
+		if text := string(must(os.ReadFile(c.File))); host != "adb1" && (c.Founders != "" || !strings.Contains(text, "durability: always")) {
+			t.Errorf("%s:\n%s", host, text)
+		}
+	}
+	if c := settingsOf(t, o, parse("db5")[0]); c.Join != "db4:17379,adb1:17379,db3:17379" {
+		t.Errorf("a later node joins %s", c.Join)
+	}
+}
+
+func TestMistakesInSettingsRacksAndReplacements(t *testing.T) {
+	o := created(t, "a", "b")
+	for want, err := range map[string]error{
+		"shared.yml:1: remove listen": Create(withSettings(t, "listen: 10.0.0.1:6379"), parse("a"), nil),
+		"unknown setting":             Create(withSettings(t, "bakup.to: /b"), parse("a"), nil),
+		"each of the 2 hosts":         SetRacks(parse("a", "b"), []string{"a"}),
+		"Name the lost node":          Replace(o, parse("c")[0], parse("typo")[0]),
+		"exists already":              Replace(o, parse("b")[0], parse("a")[0]),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+	empty := withSettings(t, "# nothing\n")
+	check(t, Create(empty, parse("a"), nil))
+	settingsOf(t, empty, parse("a")[0])
+}
