@@ -121,11 +121,11 @@ func TestUnit(t *testing.T) {
 // The service is one of three nodes. The other two nodes run beside it.
 func TestServiceInASecureRing(t *testing.T) {
 	m := boot(t)
-	const wait = "rondo admin ring wait --healthy --config /etc/rondo/rondo.yml; "
-	_, install, _ := strings.Cut(block(t, "install.md", "Run a cluster", "sudo install"), "'")
+	const wait = "rondo admin ring wait --healthy; "
+	_, install, _ := strings.Cut(block(t, "production.md", "3. Start the nodes", "sudo install"), "'")
 	install, _, _ = strings.Cut(install, "'")
 	m.sh("apt-get install -y /dist/now/*_" + runtime.GOARCH + `.deb; cd /srv; rondo cert create --user app 127.0.0.1 127.0.0.2 127.0.0.3
-cp -r rondo-cluster/nodes/127.0.0.1 rondo-node; ` + install + `; systemctl enable --now rondo
+cp -r rondo-cluster/nodes/127.0.0.1 rondo-node; ` + install + `
 for node in /srv/rondo-cluster/nodes/127.0.0.[23]; do systemd-run rondo server --config $node/rondo.yml; done; ` + wait)
 	const app = "cd /srv/rondo-cluster; REDISCLI_AUTH=$(cat passwords/app) redis-cli --tls --cacert ca.crt --user app -c "
 	m.expect(app+"set key value", "OK")
