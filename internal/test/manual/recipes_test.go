@@ -12,15 +12,14 @@ import (
 	"github.com/rondokv/rondo/internal/test/testenv"
 )
 
-// recipe returns the commands of a section of docs/operations.md, after the shell function that they take from docs/install.md.
+// recipe returns the commands of a section of docs/operations.md.
 func recipe(t *testing.T, heading string) string {
 	t.Helper()
 	m := regexp.MustCompile("(?ms)^## " + heading + "\n.*?^```sh\n(.*?)^```").FindStringSubmatch(read(t, docs+"operations.md"))
 	if m == nil {
 		t.Fatalf("operations.md has no section %q with commands", heading)
 	}
-	install, _, _ := setup(t, "On three machines")
-	return regexp.MustCompile(`(?m)^send_config\(\).*\n`).FindString(install) + m[1]
+	return m[1]
 }
 
 // standalone starts a node with keys. Its peer port would be open to other machines, so the node has neither gossip nor a ring, as in production.
@@ -43,10 +42,14 @@ lose() { pid=$(<machines/$1/home/pid); kill -9 $pid; wait $pid || true; rm -r ma
 // Each change of the ring takes three epochs, so the epochs show that a replacement never joined as a further member.
 func TestGrowAndReplace(t *testing.T) {
 	t.Parallel()
-	replace := recipe(t, "Replace a lost node")
+	_, section, _ := strings.Cut(read(t, docs+"incidents.md"), "old=10.0.0.3 new=10.0.0.3\n")
+	replace, _, _ := strings.Cut(section, "```")
+	// Without a network of its own, a command must name its node.
+	replace = strings.Replace(replace, "--timeout 0", "--timeout 0 --config /etc/rondo/rondo.yml", 1)
 	script := machines + standalone + "each 10.0.0.1 'SET key& &' >/dev/null\n" + recipe(t, "Grow a standalone node") + `
 		check 10.0.0.3
 		lose 10.0.0.3
+		old=10.0.0.3 new=10.0.0.4
 	` + replace + "check 10.0.0.4\n"
 	want := "All 3 nodes, 0 changes\nAll 3 nodes, 1 changes\n"
 	testenv.FullOnly(t, "mistaken replacements", func() {
@@ -58,7 +61,8 @@ func TestGrowAndReplace(t *testing.T) {
 			until rondo admin ring status --addr 10.0.0.2 | grep 'waits to replace typo, but no member'; do sleep 0.2; done
 			sleep 12 # longer than an automatic admission takes
 			kill $!; wait $!
-		` + strings.NewReplacer("10.0.0.3", "10.0.0.1", "10.0.0.4", "10.0.0.1").Replace(replace) + "check 10.0.0.1\n"
+			old=10.0.0.1 new=10.0.0.1
+		` + replace + "check 10.0.0.1\n"
 		want += "All 3 nodes, 2 changes\n"
 	})
 	shell(t, script, want)
