@@ -140,7 +140,7 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 				return fmt.Errorf("--config: %w", err)
 			}
 		}
-		if !f.Changed("addr") && cmp.Or(c.Addr, c.Trust.CAFile, caFile) == "" {
+		if !o.p.givesAny(cmd, "addr", "config", "cacert") {
 			if c = o.p.localClient(cmd.Context(), o.addr); user != "" {
 				c.Fallback = nil
 			}

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,15 @@ import (
 
 // packageFile is the configuration file of the package's service. A command that names no node and no repository falls back to it.
 const packageFile = "/etc/rondo/rondo.yml"
+
+// givesAny reports whether the user has given one of some flags, or its variable. An empty value counts: it comes from a script that
+// means another cluster, and must not reach this machine's node.
+func (p process) givesAny(cmd *cobra.Command, flags ...string) bool {
+	return slices.ContainsFunc(flags, func(flag string) bool {
+		variable := "RONDO_" + strings.ToUpper(strings.ReplaceAll(flag, ".", "_")) + "="
+		return cmd.Flags().Changed(flag) || slices.ContainsFunc(p.env, func(pair string) bool { return strings.HasPrefix(pair, variable) })
+	})
+}
 
 // nodeSettings returns the settings of this machine's node, under the flags of cmd, which may be nil. Without such a node, their
 // field File is empty.
@@ -44,9 +54,8 @@ func (p process) nodeSettings(cmd *cobra.Command) (conf.Loaded, error) {
 // repositorySettings returns the settings of a command that reads a repository. named says that an argument names the repository.
 // The node's file counts only if nothing else names a repository or a file, so that its credentials go to no other place.
 func (p process) repositorySettings(cmd *cobra.Command, named bool) (conf.Loaded, error) {
-	l, err := conf.Load(cmd.Flags(), "", p.env)
-	if err != nil || named || l.File != "" || l.BackupTo != "" {
-		return l, err
+	if named || p.givesAny(cmd, "config", "from", "backup.to") {
+		return conf.Load(cmd.Flags(), "", p.env)
 	}
 	return p.nodeSettings(cmd)
 }

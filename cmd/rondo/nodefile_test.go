@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 )
 
 func answering(t *testing.T, status int, body string) string {
@@ -43,11 +45,25 @@ func TestFlagsAndVariablesWinOverTheNodeFile(t *testing.T) {
 		{"RONDO_BACKUP_TO=" + other, "backup list", other},
 		{"", "backup list --config " + fileOf(t, "rondo.yml", "name: a"), "name the repository"},
 		{"", "backup restore-keys latest --all --config " + file, "with --to"},
+		{"", "backup restore-keys latest --all --to=", "with --to"},
+		{"", "backup restore-keys latest --all --from " + other, "with --to"},
+		{"", "backup list --config=", "name the repository"},
+		{"RONDO_BACKUP_TO=", "backup list", "name the repository"},
 	} {
 		var out bytes.Buffer
 		run(t.Context(), strings.Fields(c.args), process{env: strings.Fields(c.env), out: &out, err: &out, nodeFile: file})
 		if !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s %s: %s; want %q", c.env, c.args, &out, c.want)
+		}
+	}
+}
+
+func TestAnEmptyValueNamesAnotherNode(t *testing.T) {
+	cmd := &cobra.Command{}
+	cmd.Flags().String("addr", "", "")
+	for env, want := range map[string]bool{"RONDO_ADDR=": true, "RONDO_CONFIG=staging.yml": true, "RONDO_ADDRESS=a": false} {
+		if got := (process{env: []string{env}}).givesAny(cmd, "addr", "config"); got != want {
+			t.Errorf("%s counts: %t", env, got)
 		}
 	}
 }

@@ -65,13 +65,13 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 	return endWithTerminal(cmd)
 }
 
-// chooseOwnNode makes this machine's node the target. Another file may describe another cluster, so it needs --to.
+// chooseOwnNode makes this machine's node the target. Another file or repository may belong to another cluster, so it needs --to.
 func (r *keyRestore) chooseOwnNode(cmd *cobra.Command) error {
 	l, err := r.p.nodeSettings(nil)
 	if err != nil {
 		return err
 	}
-	if l.File == "" || cmd.Flags().Changed("config") || r.p.variable("RONDO_CONFIG") != "" {
+	if l.File == "" || r.p.givesAny(cmd, "to", "from", "config", "backup.to") {
 		return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
 	}
 	login := &r.login.options
