@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/rondokv/rondo/conf"
 )
@@ -25,6 +26,9 @@ func Replace(o Options, n, old Node) error {
 		return fmt.Errorf("--replace: %w. Name the lost node by the host that it has in %s", err, filepath.Dir(o.NodeDir(old)))
 	}
 	was, err := conf.Load(nil, path, nil)
+	if err == nil {
+		err = checkNothingIsLost(was, shared.settings)
+	}
 	if err != nil {
 		return fmt.Errorf("--replace: %w", err)
 	}
@@ -39,6 +43,18 @@ func Replace(o Options, n, old Node) error {
 	// Later nodes must find a member even when all the first nodes are gone.
 	address := regexp.MustCompile(`(?m)^((?:founders|join):(?:.*[\s",\[])?)` + regexp.QuoteMeta(old.gossip) + `\b`)
 	return replace(file{shared.settings.File, address.ReplaceAll([]byte(shared.text), []byte("${1}"+n.gossip)), secret})
+}
+
+// checkNothingIsLost fails if the operator has added a setting to a lost node's file that its successor would lack.
+func checkNothingIsLost(old, shared conf.Loaded) error {
+	written := []string{"dir", "listen", "advertise", "peer-advertise", "rack", "dc", "weight", "replace", "founders", "join"}
+	for _, s := range conf.Settings() {
+		if conf.IsGiven(old.Source(s.Name)) && !conf.IsGiven(shared.Source(s.Name)) && !slices.Contains(written, s.Name) {
+			return fmt.Errorf("%s: the new node would lack %s. Move that setting to %s. If it is for one node only, remove it, "+
+				"and add it to the new file afterwards", old.Source(s.Name), s.Name, shared.File)
+		}
+	}
+	return nil
 }
 
 // inheriting returns n with the settings that are a lost node's own, and that its successor needs.

@@ -46,8 +46,12 @@ func TestEveryNodeGetsTheSharedSettings(t *testing.T) {
 }
 
 func TestMistakesInSettingsRacksAndReplacements(t *testing.T) {
-	o := created(t, "a", "b")
+	o := created(t, "a", "b", "edited")
+	edited := parse("edited")[0]
+	appendTo(t, filepath.Join(o.NodeDir(edited), nodeFile), "backup.to: /backups\n")
 	for want, err := range map[string]error{
+		"would lack backup.to":        Replace(o, edited, edited),
+		"remove gossip,":              Create(withSettings(t, "gossip: 0.0.0.0:9000"), parse("a"), nil),
 		"shared.yml:1: remove listen": Create(withSettings(t, "listen: 10.0.0.1:6379"), parse("a"), nil),
 		"unknown setting":             Create(withSettings(t, "bakup.to: /b"), parse("a"), nil),
 		"each of the 2 hosts":         SetRacks(parse("a", "b"), []string{"a"}),

@@ -76,7 +76,7 @@ func addedSettings(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, name := range []string{"dir", "listen", "advertise", "peer-advertise", "name", "rack", "replace", "founders", "join", "gossip-key", "peer-tls",
+	for _, name := range []string{"dir", "listen", "advertise", "peer-advertise", "name", "rack", "replace", "founders", "join", "gossip", "gossip-key", "peer-tls",
 		"tls.cert", "tls.key", "tls.required", "tls.admin-required", "requirepass", "users", "sentinel"} {
 		if conf.IsGiven(l.Source(name)) {
 			return "", fmt.Errorf("%s: remove %s, because this command sets it, or it differs from node to node", l.Source(name), name)
