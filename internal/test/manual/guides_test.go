@@ -66,7 +66,7 @@ func TestGuides(t *testing.T) {
 		t.Fatal(err)
 	}
 	files := fmt.Sprintf("python=%q; ln -s %q blocks; cp %q/{deploy/monitoring/alerts.yml,internal/test/manual/testdata/jobs.py} .\n", python, dir, root)
-	shellUnder(t, []string{"env"}, machines+packaged+files+read(t, "testdata/guides.sh"), "3\n0 jobs are lost\nAll 3 nodes are up\n")
+	shellUnder(t, []string{"env"}, machines+packaged+files+read(t, "testdata/guides.sh"), "3\nAll 3 nodes are up\n0 jobs are lost\n")
 }
 
 func rerunInOwnNetwork(t *testing.T) {

@@ -92,11 +92,6 @@ for home in machines/*/home; do readlink /proc/$(<$home/pid)/exe; done | grep -c
 flows
 
 stop_app
-work later
-eventually finished later
-kill $worker; wait $worker || true
-step "$(wc -l <accepted) jobs were accepted, and $(sort done | uniq -d | wc -l) ran twice"
-echo "$(missing . | wc -l) jobs are lost" >>seen
 
 for host in $(ls machines | grep -vx 10.0.0.1); do crash $host; rm -r machines/$host; done
 no_quorum() { ssh 10.0.0.1 sudo rondo status | grep 'NO QUORUM'; }
@@ -105,5 +100,16 @@ follow incidents "Lost quorum.sh"
 edit='s/^old=.*/old=10.0.0.4 new=10.0.0.4/' follow incidents "A dead disk.2.sh"
 edit='s/^old=.*/new=10.0.0.5/; s/--replace .old/--rack b/' follow incidents "A dead disk.2.sh"
 ssh 10.0.0.5 sudo rondo status | grep -o 'All . nodes are up' >>seen
+
+# Only nodes that began empty serve the waiting jobs.
+ssh 10.0.0.5 sudo rondo admin ring wait --healthy
+crash 10.0.0.1
+sed -i 's/^nodes = .*/nodes = ["10.0.0.4", "10.0.0.5"]/' broker.py
+(($(grep -c ^later accepted) > 50))
+work later
+eventually finished later
+kill $worker; wait $worker || true
+step "$(wc -l <accepted) jobs were accepted, and $(sort done | uniq -d | wc -l) ran twice"
+echo "$(missing . | wc -l) jobs are lost" >>seen
 
 for file in blocks/*.{sh,yaml,python}; do [ -e "$file.used" ] || echo "$file has not run" >>seen; done
