@@ -51,8 +51,12 @@ type indexMemory struct {
 	ofRows int64 // the part that the row cache only borrows, so that growing filters push rows out
 }
 
-// indexMemoryOf takes three quarters of a fitted cache.rows, and first the room that neither cache uses.
-func indexMemoryOf(cfg conf.Config, room int64) indexMemory {
+// indexMemoryOf takes three quarters of a fitted cache.rows, and first the room that neither cache uses. A row cache that the user has
+// sized keeps its size.
+func indexMemoryOf(cfg conf.Config, room int64, auto autoCaches) indexMemory {
+	if !auto.rows {
+		return indexMemory{}
+	}
 	bytes, spare := cfg.CacheRows*3/4, max(room-cfg.CacheRows-cfg.CacheBlocks, 0)
 	return indexMemory{bytes: bytes, ofRows: max(bytes-spare, 0)}
 }
@@ -150,8 +154,8 @@ func LimitMemory(l conf.Loaded, cfg conf.Config, env []string, log *slog.Logger)
 			"cache.blocks", conf.FormatSize(fitted.CacheBlocks), "instead_of", conf.FormatSize(cfg.CacheBlocks))
 	}
 	var indexes indexMemory
-	if auto.rows && auto.blocks && usage.Resident() > 0 { // without that figure, nothing is lent
-		indexes = indexMemoryOf(fitted, cacheRoom(sizesOf(cfg)))
+	if usage.Resident() > 0 { // without that figure, nothing is lent
+		indexes = indexMemoryOf(fitted, cacheRoom(sizesOf(cfg)), auto)
 	}
 	lender := newLender(cfg.MemoryLimit, cfg.CacheRows-fitted.CacheRows+indexes.ofRows, usage.Resident, newRuntimeLimit(fitted).adjust)
 	lender.indexes = indexes

@@ -37,9 +37,27 @@ func TestFitCaches(t *testing.T) {
 
 func TestIndexesTakeSpareMemoryBeforeRows(t *testing.T) {
 	for room, ofRows := range map[int64]int64{200: 75, 250: 25, 1000: 0} {
-		if got := indexMemoryOf(conf.Config{CacheRows: 100, CacheBlocks: 100}, room); got != (indexMemory{bytes: 75, ofRows: ofRows}) {
+		if got := indexMemoryOf(conf.Config{CacheRows: 100, CacheBlocks: 100}, room, autoCaches{rows: true}); got != (indexMemory{bytes: 75, ofRows: ofRows}) {
 			t.Errorf("a room of %d: %+v", room, got)
 		}
+	}
+}
+
+func TestRaisingCacheBlocksTakesNoMemoryFromIndexes(t *testing.T) {
+	forIndexes := func(blocks int64, auto autoCaches) int64 {
+		cfg, _ := fitOnTwoCores(conf.Config{MemoryLimit: 6400 * mib, CacheRows: 1000 * mib, CacheBlocks: blocks * mib}, auto)
+		return cfg.CacheBlocks*3/4 + indexMemoryOf(cfg, 0, auto).bytes
+	}
+	before := forIndexes(1000, autoCaches{rows: true, blocks: true})
+	for _, blocks := range []int64{1001, 1500, 4000, 9000} {
+		after := forIndexes(blocks, autoCaches{rows: true})
+		if after < before {
+			t.Errorf("cache.blocks of %d MiB: %d MiB for indexes, down from %d", blocks, after/mib, before/mib)
+		}
+		before = after
+	}
+	if got := forIndexes(1000, autoCaches{}); got != 750*mib {
+		t.Errorf("indexes get %d MiB beside a sized cache.rows, want 750", got/mib)
 	}
 }
 
@@ -47,7 +65,7 @@ func TestAdvisedMemoryHoldsTheIndexes(t *testing.T) {
 	for _, need := range []int64{10 * mib, 130 * mib, 200 * mib, 20_000 * mib} {
 		_, machine := sizing.ForIndexes(need)
 		cfg, _ := fitOnTwoCores(conf.Config{MemoryLimit: machine / 10 * 8, CacheRows: machine / 8, CacheBlocks: machine / 8}, autoCaches{rows: true, blocks: true})
-		fits := int64(lookup.BottomShare * float64(cfg.CacheBlocks*3/4+indexMemoryOf(cfg, 0).bytes))
+		fits := int64(lookup.BottomShare * float64(cfg.CacheBlocks*3/4+indexMemoryOf(cfg, 0, autoCaches{rows: true, blocks: true}).bytes))
 		if fits < need-mib || need > 100*mib && fits > need*11/10 {
 			t.Errorf("%d bytes of indexes: a machine with %d holds %d", need, machine, fits)
 		}
