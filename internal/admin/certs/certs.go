@@ -73,7 +73,7 @@ func Create(o Options, founders []Node, users []string) error {
 	if err != nil {
 		return err
 	}
-	added, err := addedSettings(o.Settings)
+	added, err := addedSettings(o.Settings, founders)
 	if err != nil {
 		return fmt.Errorf("--settings: %w", err)
 	}

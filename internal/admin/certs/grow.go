@@ -49,28 +49,12 @@ func grownSettings(old conf.Config, nodes []Node) (first, shared []byte, err err
 	if first, err = conf.Edited(old.File, own, obsolete); err != nil {
 		return nil, nil, err
 	}
-	drop := append(obsolete, "dir", "listen", "advertise", "peer-advertise", "sentinel-advertise", "sentinel-data-advertise", "sentinel-replica-advertise",
-		"cluster.replica-advertise", "name", "rack", "accept-data-loss", "recover-access")
-	for _, s := range conf.Settings() {
-		if host, _, err := net.SplitHostPort(s.Get(old)); err == nil && isPort(s.Name) && (OnOneMachine(nodes) || !existsEverywhere(host)) {
-			drop = append(drop, s.Name)
-		}
-	}
-	shared, err = conf.Edited(old.File, common, drop)
+	shared, err = conf.Edited(old.File, common, append(obsolete, ownSettings(old, nodes)...))
 	return first, shared, err
 }
 
 func isNodeFile(path string) bool {
 	return slices.Contains([]string{caCert, "node.crt", "node.key"}, filepath.Base(path))
-}
-
-func isPort(setting string) bool {
-	return slices.Contains([]string{"forward", "admin", "cluster.replica-listen", "sentinel", "sentinel-data", "sentinel-replica"}, setting)
-}
-
-// existsEverywhere reports whether every machine can bind a host.
-func existsEverywhere(host string) bool {
-	return host == "" || net.ParseIP(host).IsUnspecified() || Node{Host: host}.isLoopback()
 }
 
 // firstAddresses returns the addresses that the standalone node needs as the member n. It never opens a client port to more machines.

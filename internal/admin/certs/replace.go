@@ -11,7 +11,8 @@ import (
 )
 
 // Replace writes the directory of a node that takes the place of the lost member old. The node gets the present shared settings, and
-// the rack, datacenter, weight and data directory in old's file. If both nodes have the same address, only rondo.yml is written again.
+// the rack, datacenter, weight and data directory in old's file. A node at old's address also keeps old's edited addresses.
+// Only rondo.yml is written again if the node has a directory already: as old, or from an earlier call.
 func Replace(o Options, n, old Node) error {
 	a, err := open(o)
 	if err != nil {
@@ -35,9 +36,16 @@ func Replace(o Options, n, old Node) error {
 	n = n.inheriting(was, shared.settings)
 	n.own += fmt.Sprintf("# The lost member whose place this node takes at its first start.\nreplace: %q\n\n", old.Addr())
 	if n.name() == old.name() {
+		n.bind, n.advertise = was.Listen, was.Advertise
 		return replace(file{path, nodeText(n, shared.forJoining()), secret})
 	}
-	if err := a.writeNodes(o, nil, []Node{n}, shared.forJoining()); err != nil {
+	path = filepath.Join(o.NodeDir(n), nodeFile)
+	if earlier, _ := conf.Load(nil, path, nil); earlier.Replace == old.Addr() { // empty without the file
+		err = replace(file{path, nodeText(n, shared.forJoining()), secret})
+	} else {
+		err = a.writeNodes(o, nil, []Node{n}, shared.forJoining())
+	}
+	if err != nil {
 		return err
 	}
 	// Later nodes must find a member even when all the first nodes are gone.
@@ -54,8 +62,17 @@ func checkNothingIsLost(old, shared conf.Loaded) error {
 				"and add it to the new file afterwards", old.Source(s.Name), s.Name, shared.File)
 		}
 	}
+	for _, name := range placeSettings() {
+		if s, _ := conf.Lookup(name); conf.IsGiven(old.Source(name)) && conf.IsGiven(shared.Source(name)) && s.Get(old.Config) != s.Get(shared.Config) {
+			return fmt.Errorf("%s: the new node would get another %s from %s. Remove it there, and keep it in each node's file",
+				old.Source(name), name, shared.Source(name))
+		}
+	}
 	return nil
 }
+
+// placeSettings returns the settings beside the rack that decide which data a node gets.
+func placeSettings() []string { return []string{"dc", "weight"} }
 
 // inheriting returns n with the settings that are a lost node's own, and that its successor needs.
 func (n Node) inheriting(old, shared conf.Loaded) Node {
@@ -65,7 +82,7 @@ func (n Node) inheriting(old, shared conf.Loaded) Node {
 	if usual, err := filepath.Abs(filepath.Join(filepath.Dir(old.File), "data")); err == nil && old.Dir != usual && conf.IsGiven(old.Source("dir")) {
 		n.dir = old.Dir
 	}
-	for _, name := range []string{"dc", "weight"} {
+	for _, name := range placeSettings() {
 		if s, _ := conf.Lookup(name); conf.IsGiven(old.Source(name)) && !conf.IsGiven(shared.Source(name)) {
 			n.own += fmt.Sprintf("%s: %q\n\n", name, s.Get(old.Config))
 		}

@@ -26,10 +26,10 @@ func TestEveryNodeGetsTheSharedSettings(t *testing.T) {
 	check(t, Create(o, nodes, []string{"app"}))
 	appendTo(t, filepath.Join(o.Dir, sharedFile), "durability: always\n")
 	appendTo(t, filepath.Join(o.NodeDir(nodes[0]), nodeFile), "dc: eu\nweight: 2\n")
-	for range 2 { // a disk can die twice
+	for range 2 { // a disk can die twice, and an operator can run a command again
 		check(t, Replace(o, parse("db3")[0], nodes[2]))
+		check(t, Replace(o, parse("db4")[0], nodes[0]))
 	}
-	check(t, Replace(o, parse("db4")[0], nodes[0]))
 	check(t, Add(o, parse("db5")))
 	for host, want := range map[string][3]string{"adb1": {"b"}, "db3": {"c", "", "db3:6379"}, "db4": {"a", "eu", "db1:6379"}, "db5": {}} {
 		c := settingsOf(t, o, parse(host)[0])
@@ -45,11 +45,40 @@ func TestEveryNodeGetsTheSharedSettings(t *testing.T) {
 	}
 }
 
+func editIn(t *testing.T, path, old, text string) {
+	t.Helper()
+	check(t, os.WriteFile(path, []byte(strings.Replace(string(must(os.ReadFile(path))), old, text, 1)), secret))
+}
+
+func TestAReplacementOnTheSameMachineKeepsEditedAddresses(t *testing.T) {
+	o, n := created(t, "10.0.0.1", "10.0.0.2"), parse("10.0.0.1")[0]
+	editIn(t, filepath.Join(o.NodeDir(n), nodeFile), `listen: "10.0.0.1`, `listen: "0.0.0.0`)
+	editIn(t, filepath.Join(o.NodeDir(n), nodeFile), `advertise: "10.0.0.1`, `advertise: "10.0.0.1:9000`)
+	check(t, Replace(o, n, n))
+	if c := settingsOf(t, o, n); c.Listen != "0.0.0.0:6379" || c.Advertise != "10.0.0.1:9000" || c.PeerAdvertise != "10.0.0.1" {
+		t.Errorf("listen %s, advertise %s, peer-advertise %s", c.Listen, c.Advertise, c.PeerAdvertise)
+	}
+}
+
+func TestSharedSettingsCanAskForClientCertificates(t *testing.T) {
+	o, n := withSettings(t, "tls:\n  client-ca: ${config-dir}/ca.crt\n"), parse("a")
+	check(t, Create(o, n, nil))
+	if c := settingsOf(t, o, n[0]); c.TLSClientCA != filepath.Join(o.NodeDir(n[0]), caCert) || c.TLSCert == "" {
+		t.Errorf("tls.client-ca %q, tls.cert %q", c.TLSClientCA, c.TLSCert)
+	}
+}
+
 func TestMistakesInSettingsRacksAndReplacements(t *testing.T) {
 	o := created(t, "a", "b", "edited")
 	edited := parse("edited")[0]
 	appendTo(t, filepath.Join(o.NodeDir(edited), nodeFile), "backup.to: /backups\n")
+	eu, moved := withSettings(t, "dc: eu\n"), parse("moved")
+	check(t, Create(eu, moved, nil))
+	editIn(t, filepath.Join(eu.NodeDir(moved[0]), nodeFile), "\ndc: eu", "\ndc: us")
 	for want, err := range map[string]error{
+		"would get another dc":        Replace(eu, moved[0], moved[0]),
+		"remove admin,":               Create(withSettings(t, "admin: 10.0.0.1:18379"), parse("10.0.0.1", "10.0.0.2"), nil),
+		"remove tls.cert,":            Create(withSettings(t, "tls: {cert: a, key: b}"), parse("a"), nil),
 		"would lack backup.to":        Replace(o, edited, edited),
 		"remove gossip,":              Create(withSettings(t, "gossip: 0.0.0.0:9000"), parse("a"), nil),
 		"shared.yml:1: remove listen": Create(withSettings(t, "listen: 10.0.0.1:6379"), parse("a"), nil),

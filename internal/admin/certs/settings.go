@@ -1,9 +1,11 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +23,7 @@ listen: %[1]q
 
 # The host at which clients and other nodes reach this node. node.crt is valid only for this host.
 advertise: %[2]q
-peer-advertise: %[2]q
+peer-advertise: %[5]q
 
 # The rack or availability zone. Set it before the first start.
 %[4]s
@@ -64,20 +66,39 @@ func nodeText(n Node, shared string) []byte {
 	if n.Rack != "" {
 		rack = "rack: " + strconv.Quote(n.Rack)
 	}
-	return append(fmt.Appendf(nil, nodeSettings, n.listen(), n.Host, dir, rack), n.own+shared...)
+	return append(fmt.Appendf(nil, nodeSettings, cmp.Or(n.bind, n.listen()), cmp.Or(n.advertise, n.Host), dir, rack, n.Host), n.own+shared...)
+}
+
+// ownSettings returns the names of the settings in c that the nodes cannot share.
+func ownSettings(c conf.Config, nodes []Node) []string {
+	names := []string{"dir", "listen", "advertise", "peer-advertise", "sentinel-advertise", "sentinel-data-advertise", "sentinel-replica-advertise",
+		"cluster.replica-advertise", "name", "rack", "accept-data-loss", "recover-access"}
+	for _, name := range []string{"forward", "peer", "admin", "cluster.replica-listen", "sentinel", "sentinel-data", "sentinel-replica"} {
+		s, _ := conf.Lookup(name)
+		if host, _, err := net.SplitHostPort(s.Get(c)); err == nil && (OnOneMachine(nodes) || !existsEverywhere(host)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// existsEverywhere reports whether every machine can bind a host.
+func existsEverywhere(host string) bool {
+	return host == "" || net.ParseIP(host).IsUnspecified() || Node{Host: host}.isLoopback()
 }
 
 // addedSettings returns the text of the operator's file of shared settings, in a form that can follow sharedText.
-func addedSettings(path string) (string, error) {
+func addedSettings(path string, nodes []Node) (string, error) {
 	if path == "" {
 		return "", nil
 	}
-	l, err := conf.Load(nil, path, nil)
-	if err != nil {
+	// Settings such as tls.client-ca are valid only beside the certificate that sharedText names.
+	if _, err := conf.Load(nil, path, []string{"RONDO_TLS_CERT=node.crt", "RONDO_TLS_KEY=node.key"}); err != nil {
 		return "", err
 	}
-	for _, name := range []string{"dir", "listen", "advertise", "peer-advertise", "name", "rack", "replace", "founders", "join", "gossip", "gossip-key", "peer-tls",
-		"tls.cert", "tls.key", "tls.required", "tls.admin-required", "requirepass", "users", "sentinel"} {
+	l, _ := conf.Load(nil, path, nil) // only for the sources of its settings
+	for _, name := range append(ownSettings(l.Config, nodes), "replace", "founders", "join", "gossip", "gossip-key", "peer-tls",
+		"tls.cert", "tls.key", "tls.required", "tls.admin-required", "requirepass", "users", "sentinel") {
 		if conf.IsGiven(l.Source(name)) {
 			return "", fmt.Errorf("%s: remove %s, because this command sets it, or it differs from node to node", l.Source(name), name)
 		}
