@@ -24,6 +24,7 @@ import (
 type adminFlags struct {
 	addr     string
 	node     adminapi.Client // see bindNode
+	usual    string          // the default address, while node comes from the node's file instead; see yieldToDefault
 	password string
 	asJSON   bool
 	loss     bool
@@ -141,7 +142,11 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 			}
 		}
 		if !o.p.givesAny(cmd, "addr", "config", "cacert") {
-			if c = o.p.localClient(cmd.Context(), o.addr); user != "" {
+			var ofFile bool
+			if c, ofFile = o.p.localClient(cmd.Context(), o.addr); ofFile {
+				o.usual = o.addr
+			}
+			if user != "" {
 				c.Fallback = nil
 			}
 		}

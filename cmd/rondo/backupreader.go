@@ -85,10 +85,15 @@ func orInterrupted(cmd *cobra.Command, err error) error {
 // chosen reports whether the flags name a backup or a time.
 func (r *backupReader) chosen() bool { return len(r.names) > 0 || r.at != nil }
 
+// isLocal reports whether the names are the directories of a local backup.
+func (r *backupReader) isLocal() bool {
+	return len(r.names) > 1 || strings.ContainsRune(cmp.Or(r.names...), os.PathSeparator)
+}
+
 // members returns the members of the backup. With --at, it also sets replay.
 func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merge.Member, error) {
 	name := cmp.Or(r.names...)
-	switch local := len(r.names) > 1 || strings.ContainsRune(name, os.PathSeparator); {
+	switch local := r.isLocal(); {
 	case slices.Contains(r.names, ""):
 		return nil, errors.New("the name of the backup is empty: give a name, such as latest")
 	case local && (repository.IsS3(name) || repository.Exists(name)):
@@ -100,7 +105,7 @@ func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merg
 	case local:
 		return localMembers(r.names)
 	}
-	l, err := r.p.repositorySettings(cmd, r.location != "")
+	l, err := r.p.locationSettings(cmd, r.location != "")
 	if err != nil {
 		return nil, err
 	}

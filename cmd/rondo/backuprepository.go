@@ -62,7 +62,7 @@ func isRepositorySetting(s conf.Setting) bool {
 
 // open opens the repository in the first argument, or else that in backup.to.
 func (o *repositoryFlags) open(cmd *cobra.Command, args []string) (*repository.Repository, error) {
-	l, err := o.p.repositorySettings(cmd, len(args) > 0)
+	l, err := o.p.locationSettings(cmd, len(args) > 0)
 	if err != nil {
 		return nil, err
 	}

@@ -32,6 +32,11 @@ func (p process) givesAny(cmd *cobra.Command, flags ...string) bool {
 	})
 }
 
+// namesAnotherCluster reports whether a command on a repository or a tier may be meant for another cluster than that of this machine's node.
+func (p process) namesAnotherCluster(cmd *cobra.Command) bool {
+	return p.givesAny(cmd, "config", "addr", "from", "backup.to", "backup.endpoint", "tier.location", "tier.endpoint")
+}
+
 // nodeSettings returns the settings of this machine's node, under the flags of cmd, which may be nil. Without such a node, their
 // field File is empty.
 func (p process) nodeSettings(cmd *cobra.Command) (conf.Loaded, error) {
@@ -51,10 +56,10 @@ func (p process) nodeSettings(cmd *cobra.Command) (conf.Loaded, error) {
 	return conf.Load(cmd.Flags(), p.nodeFile, p.env)
 }
 
-// repositorySettings returns the settings of a command that reads a repository. named says that an argument names the repository.
-// The node's file counts only if nothing else names a repository or a file, so that its credentials go to no other place.
-func (p process) repositorySettings(cmd *cobra.Command, named bool) (conf.Loaded, error) {
-	if named || p.givesAny(cmd, "config", "from", "backup.to") {
+// locationSettings returns the settings of a command that reads a repository or a tier. named says that an argument names the location.
+// The node's file counts only if nothing else names a location or a file, so that its credentials go to no other place.
+func (p process) locationSettings(cmd *cobra.Command, named bool) (conf.Loaded, error) {
+	if named || p.namesAnotherCluster(cmd) {
 		return conf.Load(cmd.Flags(), "", p.env)
 	}
 	return p.nodeSettings(cmd)
@@ -62,31 +67,43 @@ func (p process) repositorySettings(cmd *cobra.Command, named bool) (conf.Loaded
 
 // localClient returns the client of a command that names no node. A node that serves plain HTTP at addr, the default address, wins over
 // the node's file. A file that cannot be used causes only a warning, because a node may be about to start at addr.
-func (p process) localClient(ctx context.Context, addr string) adminapi.Client {
+func (p process) localClient(ctx context.Context, addr string) (c adminapi.Client, ofFile bool) {
 	plain := adminapi.Client{Addr: addr}
 	l, err := p.nodeSettings(nil)
 	if err == nil && l.File == "" {
-		return plain
+		return plain, false
 	}
 	var own adminapi.Client
 	if err == nil {
 		own, err = clientOfNode(l.Config, "")
 	}
 	switch {
-	case servesPlainHTTP(ctx, addr):
+	case servesPlainHTTP(ctx, addr, addr != own.Addr):
 		if own.Addr == addr && own.Password != "" {
 			plain.Fallback = url.UserPassword("", own.Password)
 		}
 	case err == nil:
-		return own
+		return own, true
 	default:
 		printError(p.err, err)
 	}
-	return plain
+	return plain, false
 }
 
-// servesPlainHTTP reports whether a server accepts connections at addr, and does not ask for TLS. A server that hangs counts.
-func servesPlainHTTP(ctx context.Context, addr string) bool {
+// yieldToDefault is for a command that waits for a node to start. It leaves the node of the file for good once another node has started at
+// the default address, and then reports true. Only requests that need no password may follow.
+func (o *adminFlags) yieldToDefault(ctx context.Context) bool {
+	if o.usual == "" || !servesPlainHTTP(ctx, o.usual, o.usual != o.addr) {
+		return false
+	}
+	o.addr, o.usual = o.usual, ""
+	o.node = adminapi.Client{Addr: o.addr, Flags: o.node.Flags}.Remembering()
+	return true
+}
+
+// servesPlainHTTP reports whether a server accepts connections at addr, and does not ask for TLS. A node that is starting does not
+// answer yet, and then the result is ifSilent.
+func servesPlainHTTP(ctx context.Context, addr string, ifSilent bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/admin/nodes", nil)
@@ -95,7 +112,7 @@ func servesPlainHTTP(ctx context.Context, addr string) bool {
 	}
 	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
-		return ctx.Err() != nil
+		return ifSilent && ctx.Err() != nil
 	}
 	_ = res.Body.Close() // only the status matters
 	return res.StatusCode != http.StatusUpgradeRequired

@@ -38,6 +38,7 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
     --prefix cart: --to redis://db1:6379
   rondo backup restore-keys /copies/*/monday --db 2:9 --to redis://db1:6379`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			r.names = args
 			switch {
 			case len(args) == 0 && r.at == nil:
 				return errors.New("name a backup, such as latest, or a time with --at")
@@ -50,7 +51,6 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 					return err
 				}
 			}
-			r.names = args
 			return r.run(cmd)
 		},
 	}
@@ -65,13 +65,13 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 	return endWithTerminal(cmd)
 }
 
-// chooseOwnNode makes this machine's node the target. Another file or repository may belong to another cluster, so it needs --to.
+// chooseOwnNode makes this machine's node the target. Another file, repository or local backup may belong to another cluster, so it needs --to.
 func (r *keyRestore) chooseOwnNode(cmd *cobra.Command) error {
 	l, err := r.p.nodeSettings(nil)
 	if err != nil {
 		return err
 	}
-	if l.File == "" || r.p.givesAny(cmd, "to", "from", "config", "backup.to") {
+	if l.File == "" || r.isLocal() || r.p.givesAny(cmd, "to") || r.p.namesAnotherCluster(cmd) {
 		return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
 	}
 	login := &r.login.options
@@ -108,7 +108,8 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	}
 	text := fmt.Sprintf("Keys restored: %d.\n", done.Keys)
 	if done.Kept > 0 {
-		text += fmt.Sprintf("Keys skipped because they exist: %d. To overwrite them, add --replace.\n", done.Kept)
+		text += fmt.Sprintf("Keys skipped because they exist: %d. To overwrite some of them, select them with --prefix, and add --replace, "+
+			"which undoes the later writes to all selected keys.\n", done.Kept)
 	}
 	_, err = io.WriteString(r.p.out, text)
 	return err

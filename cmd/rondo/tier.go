@@ -300,7 +300,7 @@ func storesTable(stores ...tierStore) string {
 
 // tierOwners reads the location in the first argument, or else that in tier.location.
 func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Location, []tier.Owner, error) {
-	settings, err := conf.Load(cmd.Flags(), "", p.env)
+	settings, err := p.locationSettings(cmd, len(args) > 0)
 	if err != nil {
 		return nil, nil, err
 	}
