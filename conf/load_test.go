@@ -280,6 +280,23 @@ func TestPrintReadsBack(t *testing.T) {
 	}
 }
 
+func TestRewriteFindsAKeyOutsideItsFirstGroup(t *testing.T) {
+	for _, later := range []string{"cache.rows: 1gb\n", "cache:\n  rows: 1gb\n"} {
+		file := fileWith(t, "cache:\n  blocks: 1gb\n"+later)
+		c, err := loadConfig(nil, file, nil)
+		if err == nil {
+			c.CacheRows = 2 * gb
+			err = Rewrite(c, []string{"cache.rows"})
+		}
+		if err == nil {
+			c, err = loadConfig(nil, file, nil)
+		}
+		if err != nil || c.CacheRows != 2*gb || c.CacheBlocks != gb {
+			t.Errorf("%q: rows %d, blocks %d: %v", later, c.CacheRows, c.CacheBlocks, err)
+		}
+	}
+}
+
 func TestRewrite(t *testing.T) {
 	file := fileWith(t, "# ours\nmaxclients: 5 # few\ncache:\n  rows: 1gb\nlisten: :7001\n")
 	c, err := loadConfig(nil, file, nil)

@@ -93,19 +93,32 @@ func edit(file string, change func(m *yaml.Node)) ([]byte, error) {
 // setNode changes the key where it stands, flat or nested, or appends it.
 func setNode(m *yaml.Node, name, text string) {
 	value := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+	group, rest, at := findNode(m, name)
+	if at < 0 {
+		group.Content = append(group.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: rest}, value)
+		return
+	}
+	old := group.Content[at]
+	value.LineComment, value.HeadComment, value.FootComment = old.LineComment, old.HeadComment, old.FootComment
+	group.Content[at] = value
+}
+
+// findNode returns the mapping that has a setting, the setting's key there, and the index of its value. For a missing setting, the index
+// is -1, and the mapping is its group. A file can have a group twice, and flat keys beside it.
+func findNode(m *yaml.Node, name string) (group *yaml.Node, rest string, at int) {
+	group, rest = m, name
 	for i := 0; i+1 < len(m.Content); i += 2 {
-		key, old := m.Content[i].Value, m.Content[i+1]
+		key, value := m.Content[i].Value, m.Content[i+1]
 		if s, known := byName(key); key == name || known && s.Alias && s.Name == name {
-			value.LineComment, value.HeadComment, value.FootComment = old.LineComment, old.HeadComment, old.FootComment
-			m.Content[i+1] = value
-			return
+			return m, name, i + 1
 		}
-		if rest, under := strings.CutPrefix(name, key+"."); under && old.Kind == yaml.MappingNode {
-			setNode(old, rest, text)
-			return
+		if inner, under := strings.CutPrefix(name, key+"."); under && value.Kind == yaml.MappingNode {
+			if group, rest, at = findNode(value, inner); at >= 0 {
+				return group, rest, at
+			}
 		}
 	}
-	m.Content = append(m.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: name}, value)
+	return group, rest, -1
 }
 
 func replaceFile(file string, content []byte, secret bool) (err error) {
