@@ -19,12 +19,12 @@ type Node struct {
 	Port int    // of its cluster port
 	Rack string // may be empty
 
-	dir       string // its data directory; empty: the usual one
-	own       string // further lines of its settings
-	bind      string // its setting listen; empty: the usual one
-	advertise string // likewise
-	gossip    string
-	sentinel  bool // its default Sentinel ports are usable
+	dir      string // its data directory; empty: the usual one
+	own      string // further lines of its settings
+	gossip   string
+	sentinel bool // its default Sentinel ports are usable
+
+	bind, advertise, peerAdvertise string // its settings listen, advertise and peer-advertise; empty: the usual values
 }
 
 var dnsName = regexp.MustCompile(`^[a-z0-9_]([a-z0-9_-]{0,62})(\.[a-z0-9_][a-z0-9_-]{0,62})*$`)

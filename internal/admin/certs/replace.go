@@ -11,8 +11,8 @@ import (
 )
 
 // Replace writes the directory of a node that takes the place of the lost member old. The node gets the present shared settings, and
-// the rack, datacenter, weight and data directory in old's file. A node at old's address also keeps old's edited addresses.
-// Only rondo.yml is written again if the node has a directory already: as old, or from an earlier call.
+// the rack, datacenter, weight and data directory in old's file.
+// If the node has a directory already, as old or from an earlier call, only rondo.yml is written again. It keeps those values, and its addresses.
 func Replace(o Options, n, old Node) error {
 	a, err := open(o)
 	if err != nil {
@@ -22,11 +22,15 @@ func Replace(o Options, n, old Node) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(o.NodeDir(old), nodeFile)
-	if _, err := os.Stat(path); err != nil {
+	model := filepath.Join(o.NodeDir(old), nodeFile)
+	if _, err := os.Stat(model); err != nil {
 		return fmt.Errorf("--replace: %w. Name the lost node by the host that it has in %s", err, filepath.Dir(o.NodeDir(old)))
 	}
-	was, err := conf.Load(nil, path, nil)
+	own := filepath.Join(o.NodeDir(n), nodeFile)
+	if earlier, _ := conf.Load(nil, own, nil); earlier.Replace == old.Addr() { // empty without the file
+		model = own
+	}
+	was, err := conf.Load(nil, model, nil)
 	if err == nil {
 		err = checkNothingIsLost(was, shared.settings)
 	}
@@ -35,13 +39,9 @@ func Replace(o Options, n, old Node) error {
 	}
 	n = n.inheriting(was, shared.settings)
 	n.own += fmt.Sprintf("# The lost member whose place this node takes at its first start.\nreplace: %q\n\n", old.Addr())
-	if n.name() == old.name() {
-		n.bind, n.advertise = was.Listen, was.Advertise
-		return replace(file{path, nodeText(n, shared.forJoining()), secret})
-	}
-	path = filepath.Join(o.NodeDir(n), nodeFile)
-	if earlier, _ := conf.Load(nil, path, nil); earlier.Replace == old.Addr() { // empty without the file
-		err = replace(file{path, nodeText(n, shared.forJoining()), secret})
+	if model == own {
+		n.bind, n.advertise, n.peerAdvertise = was.Listen, was.Advertise, was.PeerAdvertise
+		err = replace(file{own, nodeText(n, shared.forJoining()), secret})
 	} else {
 		err = a.writeNodes(o, nil, []Node{n}, shared.forJoining())
 	}
@@ -64,7 +64,7 @@ func checkNothingIsLost(old, shared conf.Loaded) error {
 	}
 	for _, name := range placeSettings() {
 		if s, _ := conf.Lookup(name); conf.IsGiven(old.Source(name)) && conf.IsGiven(shared.Source(name)) && s.Get(old.Config) != s.Get(shared.Config) {
-			return fmt.Errorf("%s: the new node would get another %s from %s. Remove it there, and keep it in each node's file",
+			return fmt.Errorf("%s: the new node would get another %s from %s. Correct the outdated line. If the nodes differ, remove the shared line",
 				old.Source(name), name, shared.Source(name))
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/conf"
 )
 
 func withSettings(t *testing.T, text string) Options {
@@ -54,9 +56,24 @@ func TestAReplacementOnTheSameMachineKeepsEditedAddresses(t *testing.T) {
 	o, n := created(t, "10.0.0.1", "10.0.0.2"), parse("10.0.0.1")[0]
 	editIn(t, filepath.Join(o.NodeDir(n), nodeFile), `listen: "10.0.0.1`, `listen: "0.0.0.0`)
 	editIn(t, filepath.Join(o.NodeDir(n), nodeFile), `advertise: "10.0.0.1`, `advertise: "10.0.0.1:9000`)
+	editIn(t, filepath.Join(o.NodeDir(n), nodeFile), `peer-advertise: "10.0.0.1`, `peer-advertise: "10.1.1.1`)
 	check(t, Replace(o, n, n))
-	if c := settingsOf(t, o, n); c.Listen != "0.0.0.0:6379" || c.Advertise != "10.0.0.1:9000" || c.PeerAdvertise != "10.0.0.1" {
+	if c := must(conf.Load(nil, filepath.Join(o.NodeDir(n), nodeFile), nil)); c.Listen != "0.0.0.0:6379" || c.Advertise != "10.0.0.1:9000" || c.PeerAdvertise != "10.1.1.1" {
 		t.Errorf("listen %s, advertise %s, peer-advertise %s", c.Listen, c.Advertise, c.PeerAdvertise)
+	}
+}
+
+func TestASecondReplacementLosesNoEditOfTheFirst(t *testing.T) {
+	o, old, n := created(t, "a", "b"), parse("a")[0], parse("c")
+	check(t, SetRacks(n, []string{"new"}))
+	check(t, Replace(o, n[0], old))
+	check(t, Replace(o, parse("c")[0], old))
+	if c := settingsOf(t, o, n[0]); c.Rack != "new" {
+		t.Errorf("the rack is %q", c.Rack)
+	}
+	appendTo(t, filepath.Join(o.NodeDir(n[0]), nodeFile), "memory.limit: 1gb\n")
+	if err := Replace(o, n[0], old); err == nil || !strings.Contains(err.Error(), "would lack memory.limit") {
+		t.Error(err)
 	}
 }
 

@@ -66,7 +66,7 @@ func nodeText(n Node, shared string) []byte {
 	if n.Rack != "" {
 		rack = "rack: " + strconv.Quote(n.Rack)
 	}
-	return append(fmt.Appendf(nil, nodeSettings, cmp.Or(n.bind, n.listen()), cmp.Or(n.advertise, n.Host), dir, rack, n.Host), n.own+shared...)
+	return append(fmt.Appendf(nil, nodeSettings, cmp.Or(n.bind, n.listen()), cmp.Or(n.advertise, n.Host), dir, rack, cmp.Or(n.peerAdvertise, n.Host)), n.own+shared...)
 }
 
 // ownSettings returns the names of the settings in c that the nodes cannot share.
