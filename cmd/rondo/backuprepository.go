@@ -31,7 +31,7 @@ To make a backup, use rondo admin backup.
 
 The S3 endpoint and credentials come from --config, the backup.* flags, the RONDO_BACKUP_*
 variables, or the standard AWS variables and credentials file. If nothing names a repository,
-the settings come from /etc/rondo/rondo.yml.`,
+an endpoint or a node (RONDO_ADDR), the settings come from /etc/rondo/rondo.yml.`,
 		Args: knownCommand,
 		RunE: helpAndFail,
 	}

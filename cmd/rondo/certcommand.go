@@ -163,7 +163,7 @@ func installText(host, files, then string) string {
 	if strings.Contains(host, ":") {
 		target = "[" + host + "]"
 	}
-	return fmt.Sprintf("  ssh %[1]s mkdir -m 700 rondo-node && scp %[2]s %[3]s\n"+
+	return fmt.Sprintf("  ssh %[1]s mkdir -pm 700 rondo-node && scp %[2]s %[3]s\n"+
 		"  ssh -t %[1]s 'sudo install -o rondo -g rondo -m 600 rondo-node/* /etc/rondo && rm -r rondo-node%[4]s'\n",
 		shellWord(host), files, shellWord(target+":rondo-node"), then)
 }

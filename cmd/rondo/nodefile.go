@@ -18,6 +18,7 @@ import (
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/internal/objectstore"
 )
 
 // packageFile is the configuration file of the package's service. A command that names no node and no repository falls back to it.
@@ -34,7 +35,8 @@ func (p process) givesAny(cmd *cobra.Command, flags ...string) bool {
 
 // namesAnotherCluster reports whether a command on a repository or a tier may be meant for another cluster than that of this machine's node.
 func (p process) namesAnotherCluster(cmd *cobra.Command) bool {
-	return p.givesAny(cmd, "config", "addr", "from", "backup.to", "backup.endpoint", "tier.location", "tier.endpoint")
+	return p.givesAny(cmd, "config", "addr", "from", "backup.to", "backup.endpoint", "tier.location", "tier.endpoint") ||
+		objectstore.OptionsOf(conf.Config{}, p.env).Endpoint != "" // from the variables of AWS
 }
 
 // nodeSettings returns the settings of this machine's node, under the flags of cmd, which may be nil. Without such a node, their

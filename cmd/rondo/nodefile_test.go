@@ -105,6 +105,7 @@ func TestFlagsAndVariablesWinOverTheNodeFile(t *testing.T) {
 		{"RONDO_ADDR=staging", "backup restore-keys latest --all", "with --to"},
 		{"RONDO_ADDR=staging", "backup prune --keep 1", "name the repository"},
 		{"", "backup list --backup.endpoint http://" + named, "name the repository"},
+		{"AWS_ENDPOINT_URL=http://" + named, "backup list", "name the repository"},
 		{"", "backup list --config=", "name the repository"},
 		{"", "tier erase --store a", "the location has no store"},
 		{"", "tier erase --store a --config=", "name the location"},

@@ -108,8 +108,8 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	}
 	text := fmt.Sprintf("Keys restored: %d.\n", done.Keys)
 	if done.Kept > 0 {
-		text += fmt.Sprintf("Keys skipped because they exist: %d. To overwrite some of them, select them with --prefix, and add --replace, "+
-			"which undoes the later writes to all selected keys.\n", done.Kept)
+		text += fmt.Sprintf("Keys skipped because they exist: %d. To overwrite them, add --replace. "+
+			"That undoes their later writes, so narrow --prefix to the keys that need it.\n", done.Kept)
 	}
 	_, err = io.WriteString(r.p.out, text)
 	return err

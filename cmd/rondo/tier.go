@@ -254,7 +254,8 @@ func newTierStores(p process) *cobra.Command {
 		Long: `Work on the location of a storage tier: a directory, or s3://bucket/prefix. No node needs to run.
 The location has one store for each data directory. For running nodes, use rondo admin tier.
 
-The S3 endpoint and credentials come from the tier.* settings, and default to those of rondo backup.`,
+The S3 endpoint and credentials come from the tier.* settings, and default to those of rondo backup.
+As there, the settings can come from /etc/rondo/rondo.yml.`,
 		Args: knownCommand,
 		RunE: helpAndFail,
 	}
