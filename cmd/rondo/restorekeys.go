@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,10 +23,15 @@ type keyRestore struct {
 	to                          string
 	login                       endpointFlags
 	all, replace, allowEviction bool
+
+	kept chan string // see bulkload.Options.KeptSample
 }
 
+// namedKeys is how many skipped keys a restore names.
+const namedKeys = 20
+
 func newRestoreKeys(p process) *cobra.Command {
-	r := &keyRestore{backupReader: backupReader{p: p}}
+	r := &keyRestore{backupReader: backupReader{p: p}, kept: make(chan string, namedKeys)}
 	cmd := &cobra.Command{
 		Use:   "restore-keys [BACKUP...]",
 		Short: "Restore a key prefix or a database into a running cluster",
@@ -106,13 +112,23 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	case done.Keys+done.Kept == 0:
 		return r.noMatch()
 	}
-	text := fmt.Sprintf("Keys restored: %d.\n", done.Keys)
-	if done.Kept > 0 {
-		text += fmt.Sprintf("Keys skipped because they exist: %d. To overwrite them, add --replace. "+
-			"That undoes their later writes, so narrow --prefix to the keys that need it.\n", done.Kept)
-	}
-	_, err = io.WriteString(r.p.out, text)
+	_, err = fmt.Fprintf(r.p.out, "Keys restored: %d.\n%s", done.Keys, r.skippedText(done.Kept))
 	return err
+}
+
+// skippedText names the first keys that a finished restore has skipped.
+func (r *keyRestore) skippedText(skipped int64) string {
+	if skipped == 0 {
+		return ""
+	}
+	lines, more := []string{fmt.Sprintf("Keys skipped because they exist: %d.", skipped)}, skipped-int64(len(r.kept))
+	for len(r.kept) > 0 {
+		lines = append(lines, "  "+<-r.kept)
+	}
+	if more > 0 {
+		lines = append(lines, fmt.Sprintf("  and %d more", more))
+	}
+	return strings.Join(lines, "\n") + "\nTo overwrite a key, select it with --prefix, and add --replace. That undoes the later writes to all selected keys.\n"
 }
 
 func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *progressLine) (bulkload.Counts, error) {
@@ -121,7 +137,7 @@ func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoi
 		return err
 	}
 	return migrate.Keys(ctx, write, target, migrate.KeyOptions{
-		Options:       bulkload.Options{KeepExisting: !r.replace, Notice: progress.say, TempDir: r.options.TempDir},
+		Options:       bulkload.Options{KeepExisting: !r.replace, KeptSample: r.kept, Notice: progress.say, TempDir: r.options.TempDir},
 		AllowEviction: r.allowEviction,
 		Progress:      func(c bulkload.Counts) { progress.show("restoring", fmt.Sprintf("%d keys", c.Keys+c.Kept)) },
 	})

@@ -25,6 +25,17 @@ func (w *write) create() command {
 	return append(w.command(), "NX")
 }
 
+// keep counts a key that the target has already.
+func (l *Loader) keep(key name) {
+	l.kept.Add(1)
+	if sample := l.options.KeptSample; len(sample) < cap(sample) {
+		select {
+		case sample <- key.String():
+		default: // another worker has filled it
+		}
+	}
+}
+
 // createMissing is send for Options.KeepExisting. A key whose first reply was lost counts as kept.
 func (b *batch) createMissing(l *Loader) error {
 	var left []write
@@ -46,7 +57,7 @@ func (b *batch) createMissing(l *Loader) error {
 			case err == nil:
 				left[i].count.Add(1)
 			case errors.Is(err, redis.Nil) || endpoint.Code(err) == "BUSYKEY":
-				l.kept.Add(1)
+				l.keep(name{b.db, left[i].key})
 			default:
 				failed, first = append(failed, left[i]), cmp.Or(first, err)
 			}
@@ -105,7 +116,7 @@ func (s *stagedKey) load(l *Loader, r rdb.Record) {
 		s.parts.abandon()
 	case !r.Last:
 	case s.kept:
-		l.kept.Add(1)
+		l.keep(s.final)
 		s.parts.abandon()
 	default:
 		l.keys.Add(1)

@@ -30,6 +30,8 @@ type Options struct {
 	Ledger *ledger.Ledger
 	// KeepExisting writes only the keys that the target lacks. It excludes Ledger.
 	KeepExisting bool
+	// KeptSample, if set, gets the quoted names of the keys that KeepExisting skips, until its buffer is full.
+	KeptSample chan<- string
 	// Expiry, if set, maps every expiry of a key or a field, in ms since the Unix epoch.
 	Expiry func(ms int64) int64
 	// Notice, if set, gets a sentence for the user about data that was left out.

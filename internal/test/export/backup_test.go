@@ -69,6 +69,8 @@ func TestKeysOfLocalBackup(t *testing.T) {
 	expect(t, addr, 2, "[]", "FUNCTION", "LIST")
 	restore(0, "Keys restored: 7.", "--db", "2", "--replace")
 	restore(0, "Keys skipped because they exist: 7.", "--all")
+	restore(0, `key "a:changed" in database 2`, "--prefix", "a:")
+	restore(0, `key "a:large changed" in database 2`, "--prefix", "a:large")
 	restore(1, "either --all or", "--all", "--db", "2")
 	expect(t, addr, 2, "[old old new]", "MGET", "a:changed", "b:lost", "a:later")
 	expect(t, addr, 2, "[5000000000]", "HEXPIRETIME", "a:hash", "FIELDS", 1, "f")
