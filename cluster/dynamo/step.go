@@ -167,7 +167,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 			tx.Receive(now, from, m)
 		}
 	case *wire.Remind:
-		p.dispatch.txns.need().ReceiveRemind(from)
+		p.dispatch.txns.need().ReceiveRemind(from, m)
 	}
 	if tx != nil {
 		tx.CheckBallot(now)

@@ -378,7 +378,8 @@ func (tx *Transactions) giveWay(now timing.Time, from object.NodeID, shown ...wi
 
 // ReceiveRemind handles an owner that has held entries for long, and takes this node for the primary. If an earlier owner is alive, the
 // reminder goes there. A ballot of this node would end that owner's ballot, and leave the sender with new entries to remind of.
-func (tx *Transactions) ReceiveRemind(from object.NodeID) {
+// A reminder from a later epoch is not passed on, because the sender's list may have the opposite order.
+func (tx *Transactions) ReceiveRemind(from object.NodeID, m *wire.Remind) {
 	tx.EndDetour(from) // that owner has lost the leader too
 	tx.leader.toAll = true
 	earlier := slices.IndexFunc(tx.Place.IDs, func(id object.NodeID) bool { return tx.Place.Precedes(id) && tx.Healthy(id) })
@@ -386,7 +387,9 @@ func (tx *Transactions) ReceiveRemind(from object.NodeID) {
 		tx.Reminded(from)
 		return
 	}
-	tx.Out.Send(tx.Place.IDs[earlier], &wire.Remind{Header: tx.Out.Header(0, 0)})
+	if own := tx.Out.Header(0, 0); m.Epoch <= own.Epoch {
+		tx.Out.Send(tx.Place.IDs[earlier], &wire.Remind{Header: own})
+	}
 }
 
 // EndDetour lets this node lead again, if its detour goes through a node that has failed it.
