@@ -260,11 +260,15 @@ func TestPipelinedSubscriptionsShareARoundTrip(t *testing.T) {
 			commands += fmt.Sprint("; SUBSCRIBE ", i+1)
 		}
 		known := func() bool { return w.Nodes[2].PubSub().Clients(pubsub.Channel, strconv.Itoa(channels-1)) == 1 }
-		began := time.Now()
+		observer := w.Servers[0].DialForward()
 		c.SendAll(commands + "; PUBLISH 0 x")
+		synctest.Wait() // no virtual time passes, so no message has reached another node
+		if clients := servertest.Show(observer.Do("CLIENT", "LIST")); !strings.Contains(clients, fmt.Sprint(" sub=", channels)) {
+			t.Errorf("a subscription has waited for the other nodes: %s", clients)
+		}
 		c.Next(`["subscribe" "0" :1]`)
-		if took := time.Since(began); !known() || took > 10*latency { // of virtual time
-			t.Errorf("the first reply took %v; the other nodes know all subscriptions: %v", took, known())
+		if !known() {
+			t.Error("the first reply has come before the other nodes know all subscriptions")
 		}
 		c.NextReplies(channels - 1)
 		if got := c.NextReplies(2); !strings.Contains(got, `["message" "0" "x"]`) {
