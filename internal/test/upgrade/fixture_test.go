@@ -36,7 +36,7 @@ func releases() []release {
 	return []release{
 		{1, "933ea77"}, {2, "607398c"}, {3, "c0c2524"}, {4, "cb618e26"}, {5, "a5cd2778"}, {6, "a753ab6c"}, {7, "84e01ebe"},
 		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, "f3f76b0d"}, {13, "8cd55516"},
-		{14, harness.LastCommit},
+		{14, "6b5f5ffb"},
 	}
 }
 
