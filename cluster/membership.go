@@ -50,12 +50,15 @@ func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []sto
 // AllHave reports whether every member has a feature level. See wire.CommonLevel.
 func (n *Node) AllHave(level wire.FeatureLevel) bool { return n.view.AllHave(level) }
 
-// commonLevel returns the level that the links know. Links that know no levels must connect only nodes of this build.
-func commonLevel(links Links) wire.CommonLevel {
+// UpgradeFinished reports whether this node may store and send forms that release 0.8 cannot read. See wire.CommonLevel.
+func (n *Node) UpgradeFinished() bool { return n.view.UpgradeFinished() }
+
+// commonLevel returns the level that the links know, or else the given level.
+func commonLevel(links Links, given wire.CommonLevel) wire.CommonLevel {
 	if l, ok := links.(pubsub.Leveled); ok {
 		return l.CommonLevel
 	}
-	return nil
+	return given
 }
 
 // Applicant is a node that was admitted to a ring but does not run a Node yet. It asks a member for the secret, which the ring

@@ -20,7 +20,7 @@ import (
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
-// IdentityFormat is the version of the directory's layout that this package writes.
+// IdentityFormat is the latest version of the directory's layout. A directory gets it only from Format.Finish.
 //
 //	1  no write buffer
 //	2  key rows go through it
@@ -37,7 +37,8 @@ import (
 //	13 the cluster may use feature level 6; keys with long strings have heads; JSON documents may have detached markers
 //	14 the cluster may use feature level 7; stamps may be of narrow eras; the store may have an outbox
 //	15 the cluster may use feature level 8
-const IdentityFormat = 15
+//	16 the upgrade from release 0.8 is finished, so the store may have the forms of feature level 9
+const IdentityFormat = 16
 
 const (
 	identityName = "RONDO"
@@ -190,6 +191,7 @@ func (f *identityFile) load(name string) error {
 
 // createIdentity writes both slots of a new file and makes its name durable.
 func createIdentity(fs vfs.FS, dir string, id identity, l *logfs.Latch) (*identityFile, error) {
+	id.Deferred = formatOf08 // a new node may join a cluster that has not finished its upgrade
 	name := fs.PathJoin(dir, identityName)
 	file, err := fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -328,13 +330,13 @@ func (s *Store) HasRows() (some bool, err error) {
 	return false, nil
 }
 
-// The formats of releases 0.3 to 0.7.
-const formatOf03, formatOf04, formatOf05, formatOf06, formatOf07 = 8, 11, 12, 13, 14
+// The formats of releases 0.3 to 0.8.
+const formatOf03, formatOf04, formatOf05, formatOf06, formatOf07, formatOf08 = 8, 11, 12, 13, 14, 15
 
 // deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
 // releases that can open it. It returns 0 if none can.
 func deferredFormat(found uint32) uint32 {
-	for _, format := range [...]uint32{formatOf03, formatOf04, formatOf05, formatOf06, formatOf07} {
+	for _, format := range [...]uint32{formatOf03, formatOf04, formatOf05, formatOf06, formatOf07, formatOf08} {
 		if found <= format {
 			return format
 		}
@@ -343,6 +345,9 @@ func deferredFormat(found uint32) uint32 {
 }
 
 func (id identity) format() uint32 { return cmp.Or(id.Deferred, IdentityFormat) }
+
+// raiseTo gives the identity a format, unless it has a later format.
+func (id *identity) raiseTo(format uint32) { id.Deferred = deferredFormat(max(id.format(), format)) }
 
 // Format is the version of a store's directory.
 type Format struct {
@@ -353,12 +358,17 @@ type Format struct {
 // NewFormat returns the format of an open store.
 func NewFormat(s *Store) Format { return Format{s.id, &s.heads} }
 
-// Raise gives the directory IdentityFormat, so that older builds refuse it.
-func (f Format) Raise() error {
-	if f.id.get().Deferred == 0 {
+// Raise gives an older directory the format of release 0.8, so that earlier releases refuse it.
+func (f Format) Raise() error { return f.raiseTo(formatOf08) }
+
+// Finish gives the directory IdentityFormat, so that release 0.8 refuses it too.
+func (f Format) Finish() error { return f.raiseTo(IdentityFormat) }
+
+func (f Format) raiseTo(format uint32) error {
+	if f.id.get().format() >= format {
 		return nil
 	}
-	err := f.id.update(func(id *identity) { id.Deferred = 0 })
+	err := f.id.update(func(id *identity) { id.raiseTo(format) })
 	if err == nil {
 		f.heads.allowed.Store(true)
 	}

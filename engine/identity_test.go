@@ -216,18 +216,21 @@ func TestDeferredFormat(t *testing.T) {
 	}
 	keep := func(*Store) error { return nil }
 	raise := func(s *Store) error { return NewFormat(s).Raise() }
+	finish := func(s *Store) error { return NewFormat(s).Finish() }
 	for i, step := range []struct {
 		deferred bool
 		change   func(*Store) error
 		want     byte
 	}{
-		{true, keep, IdentityFormat}, {true, lower(8), 8}, {true, keep, 8}, {true, raise, IdentityFormat}, {true, keep, IdentityFormat},
-		{true, lower(8), 8}, {false, keep, IdentityFormat},
-		{true, lower(10), 10}, {true, keep, 11}, {true, keep, 11}, {true, raise, IdentityFormat},
-		{true, lower(12), 12}, {true, keep, 12}, {true, raise, IdentityFormat},
-		{true, lower(13), 13}, {true, keep, 13}, {true, raise, IdentityFormat},
-		{true, lower(14), 14}, {true, keep, 14}, {true, raise, IdentityFormat},
-		{true, lower(11), 11}, {false, keep, IdentityFormat},
+		{false, keep, 15}, {true, lower(8), 8}, {true, keep, 8}, {true, raise, 15}, {true, keep, 15},
+		{true, lower(8), 8}, {false, keep, 15},
+		{true, lower(10), 10}, {true, keep, 11}, {true, keep, 11}, {true, raise, 15},
+		{true, lower(12), 12}, {true, keep, 12}, {true, raise, 15},
+		{true, lower(13), 13}, {true, keep, 13}, {true, raise, 15},
+		{true, lower(14), 14}, {true, keep, 14}, {true, raise, 15},
+		{true, lower(11), 11}, {false, keep, 15}, {false, raise, 15},
+		{true, finish, IdentityFormat}, {true, raise, IdentityFormat}, {false, keep, IdentityFormat},
+		{true, lower(12), 12}, {true, finish, IdentityFormat},
 	} {
 		s := mustOpen(t, dir, small(Options{DeferFormat: step.deferred}))
 		if err := errors.Join(step.change(s), s.Close()); err != nil {

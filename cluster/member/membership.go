@@ -21,7 +21,7 @@ import (
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
-// Options are the hooks of a Membership into the rest of the node. All except BeforeFirstMessage must be set.
+// Options are the hooks of a Membership into the rest of the node. All except BeforeFirstMessage and BeforeFinish must be set.
 type Options struct {
 	// End is called with the reason when the node must stop: a *Stop if its store is intact. It must not block.
 	End func(error)
@@ -33,6 +33,9 @@ type Options struct {
 	Load func(now time.Time) (uint32, bool)
 	// BeforeFirstMessage is called once, before the node handles any message of a peer.
 	BeforeFirstMessage func()
+	// BeforeFinish must durably make release 0.8 refuse the store. It is called before the node records that its upgrade is finished, and at
+	// each later start. After an error, the upgrade stays unfinished.
+	BeforeFinish func() error
 	// Auto lets the node make plans by itself while it is the conductor.
 	Auto bool
 	// AcceptDataLoss lets the node serve although its data directory is an old copy, or a cluster expects a member at its address.
@@ -108,7 +111,7 @@ func New(c *State, o Options) (*Membership, error) {
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
 	m.seen = sources{&m.view, &m.links}
-	if err := m.loadLevel(c.store, c.Logger); err != nil {
+	if err := m.loadLevel(c.store, c.Logger, o.BeforeFinish); err != nil {
 		return nil, err
 	}
 	if err := m.age.load(c.store, o.AcceptDataLoss); err != nil {

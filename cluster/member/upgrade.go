@@ -20,12 +20,15 @@ const levelState = "feature-level"
 
 // upgrade records the feature level that every member has, from level 4 on. A member cannot go back, since the other members refuse its
 // links. The record is durable, so a node that restarts while a member is down keeps the features of that level.
+//
+// Only raise finishes an upgrade, on members and on standalone nodes.
 type upgrade struct {
-	store   Store
-	log     *slog.Logger
-	seen    sources
-	reached atomic.Uint32
-	mu      sync.Mutex // one call of raise at a time
+	store        Store
+	log          *slog.Logger
+	beforeFinish func() error // Options.BeforeFinish; may be nil
+	seen         sources
+	reached      atomic.Uint32
+	mu           sync.Mutex // one call of raise at a time
 }
 
 // sources are the node's present ring and links. Each is nil at first.
@@ -37,23 +40,49 @@ type sources struct {
 // level returns a level that every member has. It never falls, and nodes below it get no link.
 func (u *upgrade) level() wire.FeatureLevel { return wire.FeatureLevel(u.reached.Load()) }
 
-// record returns the node's id and the level.
+// record returns the node's id and the level. Only release 0.8 reads the id.
 func (u *upgrade) record(level wire.FeatureLevel) []byte {
 	id, _, _ := u.store.Identity()
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(level))
 }
 
 // loadLevel reads the record. A damaged record counts as absent, and the next handshakes restore it.
-func (u *upgrade) loadLevel(store Store, log *slog.Logger) error {
-	u.store, u.log = store, log
+func (u *upgrade) loadLevel(store Store, log *slog.Logger, beforeFinish func() error) error {
+	u.store = store
+	u.log = log
+	u.beforeFinish = beforeFinish
 	level, err := FeatureLevelOf(store)
+	if err != nil {
+		return err
+	}
 	u.reached.Store(uint32(level))
-	return err
+	return u.prepare(level) // a restore puts the record into a new directory
+}
+
+// prepare makes release 0.8 refuse the store, if the level finishes the upgrade.
+func (u *upgrade) prepare(level wire.FeatureLevel) error {
+	if level < wire.OwnFeatureLevel || u.beforeFinish == nil {
+		return nil
+	}
+	return u.beforeFinish()
+}
+
+// StandaloneLevel returns the level of a node that has no Membership, because no other node can join it. The node is its only member, so
+// the call finishes its upgrade. beforeFinish is as in Options.
+func StandaloneLevel(store Store, log *slog.Logger, beforeFinish func() error) (wire.CommonLevel, error) {
+	u := new(upgrade)
+	if err := u.loadLevel(store, log, beforeFinish); err != nil {
+		return nil, err
+	}
+	if _, err := u.raise(wire.OwnFeatureLevel, nil); err != nil {
+		return nil, fmt.Errorf("record the end of the upgrade: %w", err)
+	}
+	return u.level, nil
 }
 
 // FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
 //
-// A restore changes the node's id, so level 8 does not pass to a cluster that may run release 0.7.
+// The record stays valid after a restore, because the restored rows may have the forms of its level.
 func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	b, err := store.LoadState(levelState)
 	if err != nil && !errors.Is(err, object.ErrCorrupt) {
@@ -62,23 +91,23 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	if err != nil || len(b) != 8+2 {
 		return 0, nil
 	}
-	self, _, _ := store.Identity()
-	id, level := object.NodeID(binary.BigEndian.Uint64(b)), wire.FeatureLevel(binary.BigEndian.Uint16(b[8:]))
-	switch {
-	case level < wire.FeatureLevel4:
+	level := wire.FeatureLevel(binary.BigEndian.Uint16(b[8:]))
+	if level < wire.FeatureLevel4 {
 		return 0, nil
-	case id != self:
-		return min(level, wire.FeatureLevel7), nil
 	}
 	return min(level, wire.OwnFeatureLevel), nil
 }
 
 // raise stores a higher level, and makes the links refuse older peers before any new message is sent. It reports whether this call did so.
+// links is nil on a node that no other node can join.
 func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if level < wire.FeatureLevel4 || level <= u.level() {
 		return false, nil
+	}
+	if err := u.prepare(level); err != nil {
+		return false, err
 	}
 	if err := u.store.SaveState(levelState, u.record(level)); err != nil {
 		return false, err
@@ -86,7 +115,9 @@ func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool
 	if err := u.store.Sync(); err != nil {
 		return false, err
 	}
-	links.RequireLevel(level)
+	if links != nil {
+		links.RequireLevel(level)
+	}
 	u.reached.Store(uint32(level))
 	return true, nil
 }
@@ -123,7 +154,7 @@ func (u *upgrade) checkLevel() {
 	}
 }
 
-// finishFor limits how long a starting node waits for members of release 0.7 to finish their upgrade. They may only have lacked its hello.
+// finishFor limits how long a starting node waits for members of release 0.8 to finish their upgrade. They may only have lacked its hello.
 const finishFor = 10 * time.Second
 
 // releases is what the handshakes have shown about the other members that are running.
@@ -172,6 +203,6 @@ func (r releases) check() error {
 	if len(refused) == 0 {
 		refused, reason = r.unfinished, peer.ErrUnfinished
 	}
-	return fmt.Errorf("this node cannot be upgraded yet, and its data is intact. Stop no further node: start release 0.7 on this node now. "+
+	return fmt.Errorf("this node cannot be upgraded yet, and its data is intact. Stop no further node: start release 0.8 on this node now. "+
 		"Or stop all nodes, and then start this release on every node. It cannot work with node %s: %w", HexID(refused[0]), reason)
 }

@@ -36,19 +36,43 @@ type levelStore struct {
 	saved []byte
 }
 
-func (s levelStore) Identity() (object.NodeID, object.Incarnation, object.Secret) {
+func (s *levelStore) Identity() (object.NodeID, object.Incarnation, object.Secret) {
 	return s.id, 1, object.Secret{}
 }
 
-func (s levelStore) LoadState(string) ([]byte, error) { return s.saved, nil }
+func (s *levelStore) LoadState(string) ([]byte, error) { return s.saved, nil }
+
+func (s *levelStore) SaveState(_ string, value []byte) error {
+	s.saved = value
+	return nil
+}
+
+func (s *levelStore) Sync() error { return nil }
 
 func TestRecordedLevelAfterARestore(t *testing.T) {
-	for _, c := range []struct{ recorded, own, restored wire.FeatureLevel }{{3, 0, 0}, {4, 4, 4}, {5, 5, 5}, {6, 6, 6}, {7, 7, 7}, {8, 8, 7}, {99, wire.OwnFeatureLevel, 7}} {
-		record := (&upgrade{store: levelStore{id: 1}}).record(c.recorded)
-		own, errOwn := FeatureLevelOf(levelStore{id: 1, saved: record})
-		restored, errRestored := FeatureLevelOf(levelStore{id: 2, saved: record})
-		if err := errors.Join(errOwn, errRestored); err != nil || own != c.own || restored != c.restored {
-			t.Errorf("%+v: got %d and %d, %v", c, own, restored, err)
+	for recorded, want := range map[wire.FeatureLevel]wire.FeatureLevel{3: 0, 4: 4, 7: 7, 8: 8, 9: 9, 99: wire.OwnFeatureLevel} {
+		restored := &levelStore{id: 2, saved: (&upgrade{store: &levelStore{id: 1}}).record(recorded)}
+		var u upgrade
+		var finished bool
+		err := u.loadLevel(restored, nil, func() error {
+			finished = true
+			return nil
+		})
+		if err != nil || u.level() != want || finished != (want == wire.OwnFeatureLevel) {
+			t.Errorf("level %d is loaded as %d, and the store is finished: %t, %v", recorded, u.level(), finished, err)
 		}
+	}
+}
+
+// Release 0.8 must refuse the store before the store has anything that 0.8 cannot read.
+func TestStoreIsFinishedBeforeTheRecord(t *testing.T) {
+	store := &levelStore{id: 1}
+	errDisk := errors.New("the disk has failed")
+	if _, err := StandaloneLevel(store, nil, func() error { return errDisk }); !errors.Is(err, errDisk) || store.saved != nil {
+		t.Fatalf("the record is %x after %v", store.saved, err)
+	}
+	level, err := StandaloneLevel(store, nil, func() error { return nil })
+	if err != nil || !level.UpgradeFinished() || store.saved == nil {
+		t.Fatalf("the record is %x after %v", store.saved, err)
 	}
 }

@@ -33,7 +33,7 @@ const lowestVersion = 1
 type abilities uint16
 
 const (
-	// ableAll is required of every peer. It is still announced, since release 0.7 requires it too.
+	// ableAll is required of every peer. It is still announced, since release 0.8 requires it too.
 	ableAll abilities = 0xffff
 	// ableStatus says that a rollback.Status follows. A greeting without it is parsed too, so that its refusal can name the reason.
 	ableStatus abilities = 0x8000
@@ -332,11 +332,11 @@ func (l *Links) Unfinished(id object.NodeID) bool {
 
 // The reasons for refusing a peer because of its release. docs/design/network.md#older-releases has the rules.
 var (
-	// ErrTooOld refuses a peer of a release before 0.7.
+	// ErrTooOld refuses a peer of a release before 0.8.
 	ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade that node. " +
-		"A running cluster must finish its upgrade to 0.7 first")
-	// ErrUnfinished refuses a peer of release 0.7 that may pass rows on to members of 0.6: neither side has recorded level 7.
-	ErrUnfinished = errors.New("it has not finished its upgrade to 0.7: start, upgrade or remove each member that is down or older than 0.7. " +
+		"A running cluster must finish its upgrade to 0.8 first")
+	// ErrUnfinished refuses a peer of release 0.8 that may pass rows on to members of 0.7: neither side has recorded level 8.
+	ErrUnfinished = errors.New("it has not finished its upgrade to 0.8: start, upgrade or remove each member that is down or older than 0.8. " +
 		"If that node is joining, start it with this release")
 	// errOutdated refuses a peer after RequireLevel.
 	errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
@@ -345,11 +345,11 @@ var (
 // checkRelease returns why a peer with this greeting gets no link; nil if it gets one.
 func (l *Links) checkRelease(able abilities, peer levels) error {
 	switch {
-	case able != ableAll || peer.level < wire.FeatureLevel7:
+	case able != ableAll || peer.level < wire.FeatureLevel8:
 		return ErrTooOld
 	case l.outdated(peer.level):
 		return errOutdated
-	case peer.level == wire.FeatureLevel7 && max(peer.required, l.required()) < wire.FeatureLevel7:
+	case peer.level == wire.FeatureLevel8 && max(peer.required, l.required()) < wire.FeatureLevel8:
 		return ErrUnfinished
 	}
 	return nil

@@ -226,14 +226,16 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		{"0.5-finished", wire.FeatureLevel5, ErrTooOld},
 		{"0.6-finished", 0, ErrTooOld},
 		{"0.6-finished", wire.FeatureLevel6, ErrTooOld},
-		{"0.7-without-record", 0, ErrUnfinished},
-		{"0.7-with-level-6", wire.FeatureLevel6, ErrUnfinished},
-		{"0.7-without-record", wire.FeatureLevel7, nil},
-		{"0.7-with-level-6", wire.FeatureLevel7, nil},
-		{"0.7-finished", 0, nil},
-		{"0.7-finished", wire.FeatureLevel7, nil},
-		{"0.7-finished", wire.FeatureLevel8, errOutdated},
-		{"0.7-without-record", wire.FeatureLevel8, errOutdated},
+		{"0.7-finished", 0, ErrTooOld},
+		{"0.7-finished", wire.FeatureLevel7, ErrTooOld},
+		{"0.8-without-record", 0, ErrUnfinished},
+		{"0.8-with-level-7", wire.FeatureLevel7, ErrUnfinished},
+		{"0.8-without-record", wire.FeatureLevel8, nil},
+		{"0.8-with-level-7", wire.FeatureLevel8, nil},
+		{"0.8-finished", 0, nil},
+		{"0.8-finished", wire.FeatureLevel8, nil},
+		{"0.8-finished", wire.FeatureLevel9, errOutdated},
+		{"0.8-without-record", wire.FeatureLevel9, errOutdated},
 	} {
 		start := func(t *testing.T, own net.Listener, peer string) (*node, logLines) {
 			lines := make(logLines, 100)
@@ -244,7 +246,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 		}
 		check := func(t *testing.T, n *node, lines logLines) {
 			if c.want == nil {
-				wantLevel(t, n, wire.FeatureLevel7)
+				wantLevel(t, n, wire.FeatureLevel8)
 				return
 			}
 			select {
