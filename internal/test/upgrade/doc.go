@@ -1,6 +1,7 @@
 // Package upgrade tests this build against the data and the processes of earlier releases.
 //
 // TestOldDirectories and TestStoppedCluster start this build on the data directories in testdata, which earlier releases have written.
+// TestOldBackups and TestOldRange restore the backups in testdata.
 //
 // TestRollingUpgrade replaces the nodes of a cluster of release 0.7 one by one, while clients write, read and run transactions at QUORUM
 // through all nodes. No acknowledged write may be lost. The change feed must have the writes of both releases.

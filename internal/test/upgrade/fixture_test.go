@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
@@ -36,16 +37,21 @@ func releases() []release {
 	return []release{
 		{1, "933ea77"}, {2, "607398c"}, {3, "c0c2524"}, {4, "cb618e26"}, {5, "a5cd2778"}, {6, "a753ab6c"}, {7, "84e01ebe"},
 		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, "f3f76b0d"}, {13, "8cd55516"},
-		{14, "6b5f5ffb"},
+		{14, "6b5f5ffb"}, {15, "ba8e1206"},
 	}
 }
 
-// The releases of which testdata has a cluster.
+// clusterReleases are the releases of which testdata has a cluster.
+func clusterReleases() []release {
+	return []release{release02(), release03(), release04(), release05(), release06(), release07()}
+}
+
 func release02() release { return releases()[2] }
 func release03() release { return releases()[7] }
 func release04() release { return releases()[10] }
 func release05() release { return releases()[11] }
 func release06() release { return releases()[12] }
+func release07() release { return releases()[13] }
 
 func (r release) standalone() string { return fmt.Sprintf("format%d", r.format) }
 func (r release) cluster() string    { return "cluster-" + r.commit }
@@ -65,7 +71,8 @@ func (r release) binary(t *testing.T) string {
 // contents describe the data of a fixture.
 type contents struct {
 	records
-	Keys int64 // DBSIZE
+	Keys      int64 // DBSIZE
+	UnixMilli int64 `json:",omitempty"` // in a restorable range: the time at which the cluster had these contents
 }
 
 func archivePath(name string) string { return filepath.Join("testdata", name+".tar.zst") }
@@ -134,29 +141,38 @@ func TestMakeFixtures(t *testing.T) {
 	for _, r := range releases() {
 		t.Run(r.standalone(), func(t *testing.T) { makeStandalone(t, r) })
 	}
-	for _, r := range []release{release02(), release03(), release04(), release05(), release06()} {
+	for _, r := range clusterReleases() {
 		t.Run(r.cluster(), func(t *testing.T) { makeCluster(t, r) })
 	}
+	for _, m := range manifests() {
+		t.Run(m.archive(), func(t *testing.T) { makeBackup(t, m) })
+	}
+	t.Run(rangeArchive, makeRange)
+}
+
+// writeAllKinds writes a small and a large key of each type that a release has.
+func writeAllKinds(t *testing.T, r release, c *redis.Client) (data contents) {
+	for _, k := range kinds() {
+		if k.format > r.format {
+			continue
+		}
+		small, large := newLedger(k, "small"), newLedger(k, "long")
+		harness.Must(t, small.fill(t.Context(), c, 10))
+		data.Ledgers = append(data.Ledgers, small)
+		if !k.small {
+			harness.Must(t, large.fill(t.Context(), c, longItems))
+			data.Ledgers = append(data.Ledgers, large)
+		}
+	}
+	return data
 }
 
 // makeStandalone packs the directory of a node that was stopped, and the same directory after more writes and a kill.
 func makeStandalone(t *testing.T, r release) {
 	ctx, dir := t.Context(), t.TempDir()
 	node := harness.StartRondo(t, harness.Options{Binary: r.binary(t), Durability: "always"})
-	var data contents
 	c := connect(t, node, 0)
-	for _, k := range kinds() {
-		if k.format > r.format {
-			continue
-		}
-		small, large := newLedger(k, "small"), newLedger(k, "long")
-		harness.Must(t, small.fill(ctx, c, 10))
-		data.Ledgers = append(data.Ledgers, small)
-		if !k.small {
-			harness.Must(t, large.fill(ctx, c, longItems))
-			data.Ledgers = append(data.Ledgers, large)
-		}
-	}
+	data := writeAllKinds(t, r, c)
 	keep := func(name string, end func()) {
 		var err error
 		data.Keys, err = c.DBSize(ctx).Result()

@@ -125,7 +125,7 @@ func (c *oldCluster) verifyOwnRows(n *harness.Node) error {
 
 // A cluster that is stopped as a whole can skip releases. It finishes its open transactions, and brings a stale replica in sync.
 func TestStoppedCluster(t *testing.T) {
-	for _, r := range []release{release02(), release03(), release04(), release05(), release06()} {
+	for _, r := range clusterReleases() {
 		if testing.Short() && r != release03() {
 			continue
 		}
