@@ -5,9 +5,7 @@ package upgrade
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -24,10 +22,6 @@ func TestRangeGoesOnDuringUpgrade(t *testing.T) {
 	if newTool == "" {
 		newTool = os.Getenv("RONDO_BIN")
 	}
-	run := func(tool string, args ...string) error {
-		out, err := exec.CommandContext(ctx, tool, args...).CombinedOutput()
-		return harness.Unless(err == nil, "%s %s: %v\n%s", tool, strings.Join(args, " "), err, out)
-	}
 
 	// After round i, the counter of each node is i+1.
 	var rounds []string
@@ -43,7 +37,7 @@ func TestRangeGoesOnDuringUpgrade(t *testing.T) {
 		t.Helper()
 		harness.Must(t, restored.FlushAll(ctx).Err())
 		harness.Eventually(t, harness.Patience, "the restore of a round", func() error {
-			err := run(tool, "backup", "restore-keys", "base", "--at", rounds[round], "--from", to, "--all", "--to", "redis://"+target.Forward)
+			err := runTool(t, tool, "backup", "restore-keys", "base", "--at", rounds[round], "--from", to, "--all", "--to", "redis://"+target.Forward)
 			if err != nil {
 				<-time.After(time.Second) // each attempt starts a process
 			}
@@ -58,7 +52,7 @@ func TestRangeGoesOnDuringUpgrade(t *testing.T) {
 	first := connect(t, ring.Nodes[0], 0)
 	harness.Must(t, first.Set(ctx, "base", "old", 0).Err())
 	harness.Must(t, first.ConfigSet(ctx, "backup.continuous", "yes").Err())
-	harness.Must(t, run(oldTool, "admin", "backup", "base", "--addr", ring.Nodes[0].Admin))
+	harness.Must(t, runTool(t, oldTool, "admin", "backup", "base", "--addr", ring.Nodes[0].Admin))
 	write()
 	check(newTool, 0)
 	for i, n := range ring.Nodes {
@@ -67,19 +61,17 @@ func TestRangeGoesOnDuringUpgrade(t *testing.T) {
 		awaitWhole(t, ring)
 		write()
 		for _, tool := range []string{oldTool, newTool} {
-			harness.Must(t, run(tool, "backup", "prune", to))
-			if tool == newTool || i+1 < len(ring.Nodes) { // the old tool sees no times after the upgrade
-				check(tool, i+1)
-			}
-			harness.Must(t, run(tool, "backup", "verify", to))
+			harness.Must(t, runTool(t, tool, "backup", "prune", to))
+			check(tool, i+1)
+			harness.Must(t, runTool(t, tool, "backup", "verify", to))
 		}
 	}
 	for round := range rounds {
 		check(newTool, round)
 	}
-	check(oldTool, len(rounds)-2)
+	check(oldTool, len(rounds)-1)
 
-	harness.Must(t, run(newTool, "admin", "restore", "--at", rounds[0], "--replace", "--addr", ring.Nodes[0].Admin))
+	harness.Must(t, runTool(t, newTool, "admin", "restore", "--at", rounds[0], "--replace", "--addr", ring.Nodes[0].Admin))
 	awaitWhole(t, ring)
 	if got := fmt.Sprint(connect(t, ring.Nodes[1], 0).MGet(ctx, "base", "counter0", "counter1", "counter2").Val()); got != "[old 1 1 1]" {
 		t.Errorf("the restored cluster has %s", got)

@@ -52,6 +52,7 @@ func release04() release { return releases()[10] }
 func release05() release { return releases()[11] }
 func release06() release { return releases()[12] }
 func release07() release { return releases()[13] }
+func release08() release { return releases()[14] }
 
 func (r release) standalone() string { return fmt.Sprintf("format%d", r.format) }
 func (r release) cluster() string    { return "cluster-" + r.commit }

@@ -116,11 +116,11 @@ func (c *oldCluster) verifyAndWrite(n *harness.Node) {
 }
 
 // verifyOwnRows checks the keys of the ledgers in the store of a node whose peers are down.
-func (c *oldCluster) verifyOwnRows(n *harness.Node) error {
+func verifyOwnRows(t *testing.T, n *harness.Node, ledgers []*ledger) error {
 	client := redis.NewClient(&redis.Options{Addr: n.Forward, Protocol: 2, OnConnect: func(ctx context.Context, conn *redis.Conn) error {
 		return conn.Do(ctx, "CONSISTENCY", "ONE").Err()
 	}})
-	return errors.Join((&records{Ledgers: c.Ledgers}).verifyAll(c.t.Context(), client), client.Close())
+	return errors.Join((&records{Ledgers: ledgers}).verifyAll(t.Context(), client), client.Close())
 }
 
 // A cluster that is stopped as a whole can skip releases. It finishes its open transactions, and brings a stale replica in sync.
@@ -132,7 +132,7 @@ func TestStoppedCluster(t *testing.T) {
 		t.Run(r.commit, func(t *testing.T) {
 			c := openCluster(t, r, "--repair.interval", "5s")
 			stale := c.start(2, "")
-			if err := c.verifyOwnRows(stale); !errors.Is(err, errWrong) {
+			if err := verifyOwnRows(t, stale, c.Ledgers); !errors.Is(err, errWrong) {
 				t.Fatalf("the third node of the fixture lacks nothing: %v", err)
 			}
 			stale.Stop()
@@ -164,7 +164,7 @@ func TestStoppedCluster(t *testing.T) {
 			}
 			first.Stop()
 			second.Stop()
-			harness.Must(t, c.verifyOwnRows(stale))
+			harness.Must(t, verifyOwnRows(t, stale, c.Ledgers))
 
 			first.Start()
 			second.Start()

@@ -32,16 +32,16 @@ func connect(t *testing.T, n *harness.Node, db int) *redis.Client {
 	return c
 }
 
-// The ends of the lines that a node logs when all members run 0.7, and when all members run this build.
+// The ends of the lines that a node logs when all members run 0.8, and when all members run this build.
 const (
-	allOnLastRelease = "feature_level=7"
-	allUpgraded      = "feature_level=8"
+	allOnLastRelease = "feature_level=8"
+	allUpgraded      = "feature_level=9"
 )
 
 // patient are the flags of a cluster. With the default timeout, a busy machine could cause TIMEOUT.
 func patient() []string { return []string{"--operation-timeout", "10s"} }
 
-// startLastRelease starts a cluster of release 0.7 that is ready for a rolling upgrade.
+// startLastRelease starts a cluster of release 0.8 that is ready for a rolling upgrade.
 func startLastRelease(t *testing.T, size int, flags ...string) *harness.Ring {
 	ring := harness.StartRing(t, size, harness.Options{Binary: harness.LastRelease(t), Flags: append(patient(), flags...)})
 	for _, n := range ring.Nodes {

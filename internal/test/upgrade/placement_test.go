@@ -23,7 +23,7 @@ func TestPlacementAfterUpgrade(t *testing.T) {
 	for _, n := range ring.Except(last) {
 		l.upgrade(ring, n, 1)
 	}
-	ring.AdminAt(last, "ring", "plan", "--replicas", "2") // 0.7 can read the preview of an upgraded conductor
+	ring.AdminAt(last, "ring", "plan", "--replicas", "2") // 0.8 can read the preview of an upgraded conductor
 	l.upgrade(ring, last, 1)
 	checkSwitch(t, ring, true)
 	ring.AwaitStable()
@@ -95,7 +95,7 @@ func checkReplicas(t *testing.T, ring *harness.Ring, want int) {
 	}
 }
 
-// Founders of 0.7 and of this build agree on a ring that limits their peers.
+// Founders of 0.8 and of this build agree on a ring that limits their peers.
 func TestFoundersOfTwoReleases(t *testing.T) {
 	skipIfShort(t)
 	ring := harness.StartRing(t, 3, harness.Options{Flags: patient()})

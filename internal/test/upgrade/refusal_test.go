@@ -13,10 +13,10 @@ import (
 
 // Parts of the messages about refused peers.
 const (
-	tooOld     = "A running cluster must finish its upgrade to 0.7 first"
-	unfinished = "it has not finished its upgrade to 0.7"
+	tooOld     = "A running cluster must finish its upgrade to 0.8 first"
+	unfinished = "it has not finished its upgrade to 0.8"
 	outdated   = "upgrade that node too"
-	goOn       = "start release 0.7 on this node now"
+	goOn       = "start release 0.8 on this node now"
 )
 
 // wantRefusal restarts a node with a binary, and expects it to exit with some messages.
@@ -35,17 +35,17 @@ func wantRefusal(t *testing.T, n *harness.Node, binary string, messages ...strin
 	}
 }
 
-// An operator who goes on before 0.7 has met all members is stopped at the first node, and loses nothing by following the message.
+// An operator who goes on before 0.8 has met all members is stopped at the first node, and loses nothing by following the message.
 func TestUnfinishedUpgrade(t *testing.T) {
 	skipIfShort(t)
-	c, old := openCluster(t, release06()), harness.LastRelease(t)
+	c, old := openCluster(t, release07()), harness.LastRelease(t)
 	first, second := c.start(0, old), c.start(1, old)
 	c.verifyAndWrite(first)
 	wantRefusal(t, first, "", unfinished, goOn)
 	c.start(0, old)
 	c.verifyAndWrite(second)
 
-	// The members of 0.7 finish as soon as the missing member says hello, even if it runs this build and refuses them.
+	// The members of 0.8 finish as soon as the missing member says hello, even if it runs this build and refuses them.
 	c.start(2, "")
 	awaitWhole(t, c.Ring)
 	for i := range c.Nodes {
@@ -55,10 +55,10 @@ func TestUnfinishedUpgrade(t *testing.T) {
 	checkSwitch(t, c.Ring, true)
 }
 
-// A node that was forgotten in the upgrade of a stopped cluster can come back by way of 0.7, unless it has to finish without a member.
+// A node that was forgotten in the upgrade of a stopped cluster can come back by way of 0.8, unless it has to finish without a member.
 func TestForgottenMember(t *testing.T) {
 	skipIfShort(t)
-	c := openCluster(t, release06())
+	c := openCluster(t, release07())
 	first, second := c.start(0, ""), c.start(1, "")
 	c.verifyAndWrite(first)
 	second.Stop()
@@ -80,7 +80,7 @@ func TestNoWayBack(t *testing.T) {
 	}
 	checkSwitch(t, ring, true)
 	first, last := ring.Nodes[0], ring.Nodes[2]
-	wantRefusal(t, last, old, "has format 15")
+	wantRefusal(t, last, old, "has format 16")
 
 	first.Stop()
 	first.Start()
@@ -91,7 +91,7 @@ func TestNoWayBack(t *testing.T) {
 	ring.Join(t, "new", harness.Options{Flags: []string{"--replace", last.Clients}}).AwaitLog(allUpgraded)
 }
 
-// A 0.7 node has no recorded level while it waits for admission. The members' record suffices for a link.
+// A 0.8 node has no recorded level while it waits for admission. The members' record suffices for a link.
 func TestLastReleaseJoinsDuringUpgrade(t *testing.T) {
 	skipIfShort(t)
 	ring := startLastRelease(t, 3)
@@ -109,7 +109,7 @@ func TestLastReleaseJoinsDuringUpgrade(t *testing.T) {
 	checkSwitch(t, ring, false)
 }
 
-// A standalone node of 0.7 has finished its upgrade by itself, so nodes of this build can join it.
+// A standalone node of 0.8 has finished its upgrade by itself, so nodes of this build can join it.
 func TestJoinOfStandaloneNode(t *testing.T) {
 	skipIfShort(t)
 	first := harness.StartRondo(t, harness.Options{Binary: harness.LastRelease(t)})
@@ -118,9 +118,9 @@ func TestJoinOfStandaloneNode(t *testing.T) {
 	harness.Eventually(t, harness.Patience, "a read at the new node", func() error { return connect(t, second, 0).Get(t.Context(), "key").Err() })
 }
 
-// An operator who skips 0.7 is stopped at the first node, and loses nothing. The node can even go back.
+// An operator who skips 0.8 is stopped at the first node, and loses nothing. The node can even go back.
 func TestTooOldCluster(t *testing.T) {
-	for _, r := range []release{release02(), release03(), release04(), release05(), release06()} {
+	for _, r := range clusterReleases() {
 		t.Run(r.commit, func(t *testing.T) {
 			old := r.binary(t)
 			ring := harness.StartRing(t, 3, harness.Options{Binary: old, Flags: patient()})
@@ -162,6 +162,13 @@ func TestTooOldCluster(t *testing.T) {
 			third.Upgrade()
 			awaitWhole(t, ring)
 			use(third)
+			third.AwaitLog(allUpgraded)
+			wantRefusal(t, third, old, "has format 16")
+			if r == release07() { // its backups have the present version
+				return
+			}
+			third.Upgrade()
+			awaitWhole(t, ring)
 			_, err := third.Run("admin", "backup", "monday")
 			harness.Must(t, err)
 			restore := exec.CommandContext(t.Context(), old, "restore", filepath.Join(third.Dir, "backups", "monday"), "--dir", filepath.Join(t.TempDir(), "data"))
@@ -169,21 +176,20 @@ func TestTooOldCluster(t *testing.T) {
 			if err == nil || r != release02() && !strings.Contains(string(out), "newer version of rondo") {
 				t.Errorf("the restore by the older build: %v\n%s", err, out)
 			}
-			wantRefusal(t, third, old, "has format 15")
 		})
 	}
 }
 
-// A member of 0.7 could pass rows on to a member of 0.6. So this build does not work with it, and does not make it cut that link.
+// A member of 0.8 could pass rows on to a member of 0.7. So this build does not work with it, and does not make it cut that link.
 func TestTooOldNeighbour(t *testing.T) {
-	c, last := openCluster(t, release06()), harness.LastRelease(t)
-	oldest := c.start(0, release06().binary(t))
+	c, last := openCluster(t, release07()), harness.LastRelease(t)
+	oldest := c.start(0, release07().binary(t))
 	middle, newest := c.start(1, last), c.start(2, last)
 	awaitWhole(t, c.Ring)
 	wantRefusal(t, newest, "", tooOld, goOn)
 	c.verifyAndWrite(oldest)
 	if middle.Logged(allOnLastRelease) > 0 {
-		t.Error("0.7 has ended its upgrade beside a member of 0.6")
+		t.Error("0.8 has ended its upgrade beside a member of 0.7")
 	}
 	c.verifyAndWrite(c.start(2, last))
 }

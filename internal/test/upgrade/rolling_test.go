@@ -152,7 +152,7 @@ func (l *load) work(ctx context.Context, steps []func() error, done *atomic.Int6
 		case restarting && causedByRestart(err):
 			l.excused.Add(1)
 		case ctx.Err() == nil || errors.Is(err, errWrong):
-			l.t.Errorf("%d nodes upgraded, restart in progress: %t: %v", before/2, restarting, err)
+			l.t.Errorf("after %d restarts, restart in progress: %t: %v", before/2, restarting, err)
 		}
 		done.Add(1)
 	}
@@ -170,10 +170,17 @@ func causedByRestart(err error) bool {
 
 // upgrade restarts a node with this build. The node stays down for some steps of each worker.
 func (l *load) upgrade(ring *harness.Ring, n *harness.Node, downSteps int64) {
+	l.restart(ring, func() {
+		n.Stop()
+		l.awaitSteps(downSteps)
+		n.Upgrade()
+	})
+}
+
+// restart excuses the failures of commands from the start of stopAndStart until the cluster has recovered.
+func (l *load) restart(ring *harness.Ring, stopAndStart func()) {
 	l.restarts.Add(1)
-	n.Stop()
-	l.awaitSteps(downSteps)
-	n.Upgrade()
+	stopAndStart()
 	l.awaitRecovery(ring)
 	l.restarts.Add(1)
 }

@@ -84,8 +84,8 @@ eventually flush_is_listed
 edit="s/--at .*/--at $flush/" follow incidents "A wrong FLUSHALL.2.sh"
 start_app
 
-cp "$(command -v rondo)" rondo_0.8.0_amd64.deb
-touch rondo_0.7.0_amd64.deb
+cp "$(command -v rondo)" rondo_0.9.0_amd64.deb
+touch rondo_0.8.0_amd64.deb
 follow upgrade "1. Check and back up.sh"
 edit="s/$lost/10.0.0.4/" follow upgrade "2. Upgrade each node.sh"
 follow upgrade "3. Finish.sh"
