@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/register"
@@ -40,6 +41,38 @@ func (l *lender) adopts(now timing.Time) bool {
 func (l *lender) ballotEnded() {
 	l.endIf(func(*hold) bool { return true })
 	l.sweepAt, l.unsent = 0, nil
+}
+
+// dismiss answers some of a coordinator's waiting locks with wire.VerdictLost. A lock for which nobody waits would otherwise become a hold
+// that nobody releases. A coordinator that does wait begins again, and keeps its age.
+func (l *lender) dismiss(coordinator object.NodeID, chosen func(*locks.Ticket) bool) {
+	for _, t := range l.queue.Tickets {
+		op := l.tx.holder(t)
+		if op == nil || op.Phase != inflight.Queued {
+			continue
+		}
+		s := op.Req.SpanStep()
+		if s != nil && s.Kind == wire.StepLock && s.ID.Node == coordinator && chosen(t) {
+			s.Reply = wire.StepReply{Verdict: wire.VerdictLost}
+			l.tx.ops.Answer(op.Req, nil, 0)
+			l.tx.ops.Detach(op)
+		}
+	}
+}
+
+// dismissBehindAbandoned dismisses the locks that have waited for the whole time of a hold of their own coordinator, once that time is up.
+//
+// A coordinator that takes this node for dead gives up all its locks here, and can send no Release. Each of these locks would block the key
+// for the time of a hold, and move the deadlines of the other locks meanwhile.
+func (l *lender) dismissBehindAbandoned(now timing.Time) {
+	for _, h := range l.all {
+		if h.entry != nil || h.yields || now < min(h.yieldAt, h.endAt) {
+			continue
+		}
+		l.dismiss(h.id.Node, func(t *locks.Ticket) bool {
+			return t.Op < h.ticket.Op && slices.ContainsFunc(t.Keys, func(k locks.KeyID) bool { return l.owners[k] == h })
+		})
+	}
 }
 
 // run does a step whose keys are free.

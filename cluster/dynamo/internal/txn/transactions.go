@@ -219,7 +219,7 @@ func (tx *Transactions) Reminded(by object.NodeID) {
 	tx.Kick()
 }
 
-// PeerDown gives up a round that cannot be won any more, and frees the keys that the node has locked.
+// PeerDown gives up a round that cannot be won any more, and frees the keys that the node has locked or waits for.
 func (tx *Transactions) PeerDown(now timing.Time, node object.NodeID) {
 	if p := tx.leader.proposer; p != nil && tx.fences {
 		p.RenewFence()
@@ -229,6 +229,7 @@ func (tx *Transactions) PeerDown(now timing.Time, node object.NodeID) {
 		tx.lender.peerDown(now, node)
 		tx.Kick()
 	}
+	tx.lender.dismiss(node, func(*locks.Ticket) bool { return true })
 	if tx.leader.peerDown(now); !tx.leader.mayWin() {
 		tx.leader.end(now, nil)
 		tx.Kick()
@@ -241,6 +242,7 @@ func (tx *Transactions) Tick(now timing.Time) {
 	tx.offers.tick(now)
 	tx.tries.tick(now)
 	tx.lender.prolong(now)
+	tx.lender.dismissBehindAbandoned(now)
 	tx.waits.check(now)
 	tx.homes.tick(now)
 	tx.lender.tick(now, tx.leader.proposer)
