@@ -134,7 +134,7 @@ func (tr *Transfers) adopt(h *LoadHead) {
 	for db, tombstone := range h.Databases {
 		tr.PutDatabase(uint8(db), tombstone)
 	}
-	if h.Unaudited && tr.Record.Audited {
+	if h.Unaudited { // with every page, because the store may have refused the record of an earlier page
 		tr.Record.Distrust()
 	}
 }
