@@ -164,6 +164,53 @@ func TestUnauditedOwnerStopsThePurge(t *testing.T) {
 	}
 }
 
+func TestRoundFromBeforeTheEndOfAnAuditAsksForNoOther(t *testing.T) {
+	s := newAuditStage(t)
+	s.dropJournals(s.b)
+	s.do("a: t1 lock k") // the round's first stage waits for this lock
+	s.step(s.a, "begins a round", func(p *Partition) { p.BeginRound(s.now) })
+	s.do("advance 1ms") // b has answered that it is unaudited
+	s.audit()
+	s.wantUnaudited(s.b, false)
+	s.do("expect stage a settle", "a: t1 release", "round a")
+	if s.a.p.Audit.Status().Needed {
+		t.Error("the round asks for another audit")
+	}
+}
+
+// The first page of a source meets a full disk. A crash after later pages must not leave a record that trusts the journal.
+func TestLoadStoresARefusedDistrust(t *testing.T) {
+	s, err := newStage(4, 3, nil, Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.quiet = true
+	d := s.nodes[3]
+	takePage := func(disk string) {
+		var attempt LoadAttempt
+		s.step(d, "begins to load", func(p *Partition) { attempt, err = p.Load.Begin(s.now) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		mustRun(t, s, disk)
+		s.step(d, "takes a page", func(p *Partition) { err = p.Load.Store(s.now, &attempt, &LoadBatch{Head: &LoadHead{Unaudited: true}}) })
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	mustRun(t, s, "plan copying abc>abd load", "adopt all", "load d")
+	takePage("full d")
+	mustRun(t, s, "advance 2s")
+	takePage("room d")
+	row, err := d.store.Get(nil, d.p.en.Record.Key())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if record, err := audit.ParseRecord(row); err != nil || record.Audited {
+		t.Errorf("d stores the record %+v, error %v", record, err)
+	}
+}
+
 func TestDroppedJournalEndsTheRound(t *testing.T) {
 	s := newAuditStage(t)
 	s.do("advance 300s", "round a deliver-again")

@@ -170,7 +170,8 @@ func (a *Auditor) ReceiveAnswer(now timing.Time, from object.NodeID, m *wire.Ans
 
 func (a *Auditor) noteEnd() {
 	if a.pass.ended {
-		a.pass, a.conductor.needsAudit = nil, false
+		a.pass = nil
+		a.conductor.auditEnded()
 	}
 }
 

@@ -116,6 +116,7 @@ type round struct {
 	until    timing.Time     // when the round is given up
 
 	unaudited bool       // an owner was unaudited at some stage
+	audited   bool       // an audit has ended since the round began, so unaudited may be out of date
 	seal      object.HLC // when gather began, if the round purges. The purge stage deletes the entries of earlier periods
 }
 
@@ -199,7 +200,7 @@ func (cd *Conductor) enter(now timing.Time, s Stage) {
 		r.waits = append(r.waits, r.owners...)
 	case stageEnd:
 		cd.Stats.Rounds++
-		if len(r.owners) == len(cd.Place.IDs)-1 && !cd.needsAudit {
+		if len(r.owners) == len(cd.Place.IDs)-1 && !r.unaudited {
 			cd.inSync = true
 			cd.OutOfSync.Retain(func(id object.NodeID) bool { return slices.Contains(cd.OutOfSync.Recently().SinceBegun, id) })
 		}
@@ -228,9 +229,9 @@ func (cd *Conductor) enter(now timing.Time, s Stage) {
 func (cd *Conductor) next(now timing.Time) {
 	r := cd.round
 	if r.stage <= stageSpread { // journals do not show all differences of an unaudited owner
-		cd.needsAudit = r.unaudited
+		cd.needsAudit = r.unaudited && !r.audited
 		cd.Record.Notify()
-		r.purges = r.purges && !cd.needsAudit
+		r.purges = r.purges && !r.unaudited
 	}
 	switch {
 	case r.stage == stageSettle && !r.purges:
@@ -239,6 +240,14 @@ func (cd *Conductor) next(now timing.Time) {
 		cd.enter(now, stageEnd)
 	default:
 		cd.enter(now, r.stage+1)
+	}
+}
+
+// auditEnded notes the end of a pass. Only a round that begins later can tell whether another pass is needed.
+func (cd *Conductor) auditEnded() {
+	cd.needsAudit = false
+	if cd.round != nil {
+		cd.round.audited = true
 	}
 }
 
