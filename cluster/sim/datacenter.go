@@ -41,7 +41,7 @@ func (l relabeller) order() {
 		}
 		changes = append(changes, c)
 	}
-	if kind == 3 && !w.plan.has(featureLosses) { // mayLose does not count by datacenter
+	if kind == 3 && w.plan.featureSet&losingFeatures == 0 { // mayLose does not count by datacenter
 		changes = append(changes, ring.Change{Kind: ring.SetReplicas, PerDC: perDC})
 	}
 	w.command(r, w.anybody(r), changes...)

@@ -105,6 +105,8 @@ type featureSet uint64
 const (
 	// purgeRecipes change the ring around a purge.
 	purgeRecipes featureSet = 1<<featureHandBack | 1<<featureRollBack | 1<<featureParticipants
+	// losingFeatures lose nodes for good, which the operator must then remove.
+	losingFeatures featureSet = 1<<featureLosses | 1<<featureRollBack | 1<<featureParticipants
 	// delicateRecipes seldom get to their last step among other faults. So they have the first half of a run to themselves: see world.awaitStorm.
 	delicateRecipes = purgeRecipes | 1<<featureRecovery | 1<<featureStaged | 1<<featureBury
 )

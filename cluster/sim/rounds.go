@@ -105,9 +105,11 @@ func (f *finale) rounds() {
 	}
 	p := l.due[0]
 	n := f.primary(p)
-	l.audited = l.audited || n.parts[p].Audit.Status().Passing
+	passing := n.parts[p].Audit.Status().Passing
+	l.audited = l.audited || passing
 	switch part := n.parts[p]; {
 	case part.Round():
+	case passing && w.now-l.since > maxQuiet/4: // rounds come first, so rounds without a pause make an audit several times slower
 	case l.asked && part.Stats().RoundsForgot > l.base && !l.audited:
 		l.asked, l.since = false, w.now // the audit of one partition can take minutes
 		if l.due = l.due[1:]; len(l.due) == 0 {
