@@ -159,7 +159,9 @@ func (w *world) awaitStorm() {
 }
 
 // maySplit reports whether a worker or a visitor may cause a fault of its own.
-func (w *world) maySplit() bool { return w.storm && w.plan.profile == ProfileChaos }
+func (w *world) maySplit() bool {
+	return w.storm && w.plan.profile == ProfileChaos && !w.plan.onlyFailovers
+}
 
 // undisturbed reports whether the recipe of a feature has been the only fault so far.
 func (w *world) undisturbed(f feature) bool {

@@ -53,7 +53,7 @@ func (p *plan) levelsFor(commands []command, asked [2]quorum.Choice) [2]quorum.C
 // adds to that field without seeing it.
 func (w *world) hideIncrements() {
 	p, r := w.plan, w.plan.rng("hidden increments")
-	if !p.has(featureMixed) || p.profile != ProfileChaos {
+	if !p.has(featureMixed) || !w.maySplit() {
 		return
 	}
 	for key, k := range p.keys[:p.common] {

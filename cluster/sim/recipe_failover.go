@@ -16,7 +16,8 @@ func (p *plan) stageFailovers(r rng, without FaultSet) {
 		return
 	}
 	p.failovers, p.replicas = !without.has(faultDuel), oneOf(r, 3, 3, 3, 4)
-	p.onlyFailovers = without|1<<faultDuel == 1<<faultEnd-1
+	const ownFaults = 1<<featureDuels | 1<<featureStreaks | 1<<featurePower // Without cannot turn these off beside the failovers
+	p.onlyFailovers = without|1<<faultDuel == 1<<faultEnd-1 && p.featureSet&ownFaults == 0
 	p.addMembers(r, p.replicas)
 	p.clients, p.ops, p.think, p.deadline = 2, 900, 300*millisecond, 300*millisecond
 	p.hurried, p.unasked, p.skew, p.rate, p.hintBytes = 0, false, 0, 0, 0

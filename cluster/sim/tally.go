@@ -79,7 +79,7 @@ func (w *world) scheduleRevivals() {
 
 func (w *world) revive(key int, r rng) {
 	replicas := w.replicasOf(key)
-	if len(replicas) < 2 {
+	if len(replicas) < 2 || w.plan.onlyFailovers {
 		return
 	}
 	a, b, lasts := replicas[0], replicas[1], 60*millisecond
