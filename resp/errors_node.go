@@ -43,6 +43,10 @@ const ErrProtected Error = "DENIED Rondo is running in protected mode: this node
 	"or run 'CONFIG SET requirepass <password>' on the node's machine. " +
 	"On a trusted network you can set protected-mode to no instead; anyone who reaches the port can then read and change all data."
 
+// ErrOldMap refuses a command that could run out of order if the client sent it again to another node. Its first word makes a client
+// reload the slot map, but it names no node.
+const ErrOldMap Error = "MOVED The client's slot map names an unreachable node. This command did not run, but other commands of its batch may have run."
+
 // Moved sends a client of the cluster port to the node that serves slot.
 func Moved(slot uint16, addr string) Error {
 	return Error("MOVED " + strconv.Itoa(int(slot)) + " " + addr)

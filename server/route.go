@@ -57,6 +57,34 @@ func (b *batch) OneSlot() bool {
 	return !b.mixed
 }
 
+// OrderMatters reports whether two commands before the first MULTI have the same key, and one of them may write.
+func (b *batch) OrderMatters() bool {
+	if len(b.cmds) < 2 {
+		return false
+	}
+	written := make(map[string]bool) // has all keys so far
+	var refs []resp.KeyRef
+	for _, args := range b.cmds {
+		if resp.EqualFold(args[0], "multi") {
+			break
+		}
+		e := b.table.find(args[0])
+		if e == nil || !e.cmd.ArityOK(len(args)) {
+			continue
+		}
+		writes := !e.cmd.Is(resp.ReadOnly)
+		refs, _ = e.cmd.AppendKeyRefs(refs[:0], args) // none if the arguments are wrong
+		for _, r := range refs {
+			wrote, seen := written[string(args[r.Pos])]
+			if seen && (wrote || writes) {
+				return true
+			}
+			written[string(args[r.Pos])] = writes
+		}
+	}
+	return false
+}
+
 // Attempt implements redirect.Batch.
 func (b *batch) Attempt(slot object.Slot) redirect.Attempt {
 	a := redirect.Attempt{MapsSent: b.mapsSent}
@@ -143,8 +171,12 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 		s.recordRoute(h, slot)
 	}
 	verdict, target := s.router.Route(h, c)
-	if verdict == redirect.Nudge {
+	switch verdict {
+	case redirect.Nudge:
 		s.srv.totals.Nudges.Add(1)
+	case redirect.Refuse:
+		s.srv.totals.Moved.Add(1)
+		return resp.ErrOldMap
 	}
 	return s.moved(h, slot, target)
 }

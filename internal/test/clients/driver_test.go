@@ -33,6 +33,8 @@ type library struct {
 	keepsAway []keyChoice
 	// excused lists the phases in which the library may lose and reorder pipelines, because it was just seen to do so on Redis Cluster.
 	excused []string
+	// scatters says that the library spreads a pipeline over random nodes while its map names a stopped node. Rondo fails such pipelines.
+	scatters bool
 	// ignoresMoved says that MOVED fails a pipeline of the library, as was just seen on Redis Cluster.
 	ignoresMoved bool
 }

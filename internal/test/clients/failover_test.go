@@ -81,8 +81,10 @@ func failoverOfRondo(t *testing.T, size int, libraries []library) []*loadClient 
 		tr.requireRecovery(tr.clients)
 	})
 	tr.requireIntact()
-	limitErrors(t, tr.clients, errorLimit{}, steady, down, returned)
-	limitPauses(t, tr.clients, returnPause, returned)
+	limitErrors(t, tr.clients, errorLimit{}, steady)
+	unscattered := slices.DeleteFunc(slices.Clone(tr.clients), func(c *loadClient) bool { return c.library.scatters })
+	limitErrors(t, unscattered, errorLimit{}, down, returned)
+	limitPauses(t, unscattered, returnPause, returned)
 	for _, c := range tr.clients {
 		// After a join, a node answers MOVED for the slots of which it has no replica any more.
 		var limit errorLimit
@@ -92,7 +94,7 @@ func failoverOfRondo(t *testing.T, size int, libraries []library) []*loadClient 
 		limitErrors(t, []*loadClient{c}, limit, joined)
 	}
 	// A connection ends under one pipeline, and the next pipeline finds the port closed.
-	limitErrors(t, tr.clients, errorLimit{perWorker: 2}, restarted, left)
+	limitErrors(t, unscattered, errorLimit{perWorker: 2}, restarted, left)
 	return tr.clients
 }
 

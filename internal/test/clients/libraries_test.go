@@ -28,10 +28,10 @@ func clusterLibraries(t *testing.T) (libraries []library) {
 		{library{name: "node-redis"}, func(l *library) { l.connect = nodeDriver(t, node, "redis") }},
 		// No transaction is nudged, so GLIDE waits for its own check of the map.
 		{library{name: "atomic GLIDE", keepsAway: allKeys}, func(l *library) { l.connect = nodeDriver(t, glide, "@valkey/valkey-glide", "BATCH=atomic") }},
-		{library{name: "non-atomic GLIDE"}, func(l *library) {
+		{library{name: "non-atomic GLIDE", scatters: true}, func(l *library) {
 			l.connect = nodeDriver(t, glide, "@valkey/valkey-glide")
 			if scattersOnRedis(t, *l) {
-				l.excused = []string{killed, down, returned, restarted, left} // a node is stopped for some of the time
+				l.excused = []string{killed} // the client can find the node dead before the other nodes do
 			}
 		}},
 		{library{name: "redis-py", serial: true}, func(l *library) {

@@ -33,6 +33,7 @@ type History struct {
 
 	promoted []change // by member: when it got its first slot
 	moved    []change // by partition: when it got its primary
+	former   []string // by partition: the id of the primary before that, or empty if this node has seen no change
 	missing  []loss   // the lost primaries that have not returned, oldest first
 	lastLoss change   // also after that primary has returned
 	started  change   // the first map
@@ -46,6 +47,7 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 		return nil
 	}
 	n := &History{Map: t, promoted: make([]change, len(t.Members)), moved: make([]change, t.Partitions())}
+	n.former = make([]string, t.Partitions())
 	n.lacking, n.roster = len(t.Primaries()) < len(t.Members), rosterOf(t)
 	present := change{t.Version, now}
 	if h == nil {
@@ -60,9 +62,10 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 		}
 	}
 	for p := range n.moved {
-		n.moved[p] = present
-		if slot := object.Slot(p * object.SlotCount / len(n.moved)); h.primaryOf(slot) == n.primaryOf(slot) {
-			n.moved[p] = h.movedAt(slot)
+		slot := object.Slot(p * object.SlotCount / len(n.moved))
+		n.moved[p], n.former[p] = present, h.primaryOf(slot)
+		if h.primaryOf(slot) == n.primaryOf(slot) {
+			n.moved[p], n.former[p] = h.movedAt(slot), h.formerOf(slot)
 		}
 	}
 	n.missing = slices.DeleteFunc(slices.Clone(h.missing), func(l loss) bool { return n.isPrimary(l.id) || !l.within(lossWindow, now) })
@@ -116,6 +119,10 @@ func (h *History) primaryOf(slot object.Slot) string {
 
 func (h *History) movedAt(slot object.Slot) change {
 	return h.moved[int(slot)*len(h.moved)/object.SlotCount]
+}
+
+func (h *History) formerOf(slot object.Slot) string {
+	return h.former[int(slot)*len(h.former)/object.SlotCount]
 }
 
 // latestMissing returns when the map last lost a primary that is still missing.

@@ -3,6 +3,8 @@ package redirect
 import (
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/engine/object"
 )
 
 // library says which nudges are harmless for a client library. The zero value is for an unknown library, which gets none.
@@ -16,6 +18,9 @@ type library struct {
 	// scatters: a MOVED in a pipeline corrects only one slot of the library's map. While a slot names an unreachable node, the library
 	// sends each command on it to a random node, which reorders them.
 	scatters bool
+	// refusable: at a MOVED without an address, the library fails a command of a pipeline. For a single command, it reloads its map
+	// and tries again.
+	refusable bool
 	// splitsTransactions: the library handles a MOVED for each part of a transaction by itself. It would fail the commands of a transaction
 	// that it then commits, or watch keys at another node.
 	splitsTransactions bool
@@ -48,11 +53,32 @@ func libraryNamed(name string) library {
 	case name == "ioredis": // it resends only whole pipelines
 		return library{resends: oneSlot, shares: true}
 	case strings.HasPrefix(name, "Glide"):
-		return library{resends: anyBatch, shares: true, redial: 6 * time.Second, scatters: true}
+		return library{resends: anyBatch, shares: true, redial: 6 * time.Second, scatters: true, refusable: true}
 	case strings.HasPrefix(name, "SE.Redis"):
 		return library{resends: anyBatch, shares: true, redial: 20 * time.Second, scatters: true, splitsTransactions: true}
 	}
 	return library{jedis: name == "jedis"}
+}
+
+// soleServer returns the only member that may run the commands on a slot that the library may be scattering, and otherwise -1.
+// The library's map names either the slot's primary or its former primary, so it scatters only if it lacks a connection to one of them.
+func (l library) soleServer(h *History, slot object.Slot, now time.Duration) int32 {
+	if !l.refusable || h.formerOf(slot) == "" {
+		return -1
+	}
+	primary, former := h.Map.Place(slot).Primary, h.index(h.formerOf(slot))
+	switch {
+	case !l.connected(h, former, now):
+		return primary
+	case !l.connected(h, primary, now):
+		return former
+	}
+	return -1
+}
+
+// connected reports whether a member has been a primary for so long that the library has dialled it. The member may be -1.
+func (l library) connected(h *History, member int32, now time.Duration) bool {
+	return member >= 0 && len(h.Map.Members[member].Slots) > 0 && !h.promoted[member].within(l.redial, now)
 }
 
 // follows reports whether the library would resend a command after a MOVED to a member.

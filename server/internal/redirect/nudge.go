@@ -39,6 +39,9 @@ func (n *nudger) asPrimary(h *History, c Command, target int32) bool {
 	if target < 0 || len(h.Map.Members[target].Slots) == 0 || n.library.shares && n.busy.has(c.Slot) || !n.library.follows(h, c, target) {
 		return false
 	}
+	if n.library.soleServer(h, c.Slot, c.Now) >= 0 { // the target would refuse the command
+		return false
+	}
 	n.known = h.Map.Version
 	return true
 }

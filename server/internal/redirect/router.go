@@ -11,12 +11,13 @@ import (
 // Verdict says whether a command is redirected, and why.
 type Verdict uint8
 
-// The verdicts. All except Serve are answered with MOVED.
+// The verdicts. All except Serve are answered with MOVED, which for Refuse names no node.
 const (
 	Serve     Verdict = iota
 	NoReplica         // this node does not have the slot
 	Nudge             // the client should reload its map
 	Follow            // an earlier command on the slot was redirected
+	Refuse            // another node may have run a later command of the same pipeline, so the client must not resend this command
 )
 
 // Batch is the commands that arrived together. The router calls OneSlot and Attempt only while a MOVED is due.
@@ -25,6 +26,8 @@ type Batch interface {
 	Len() int
 	// OneSlot reports whether all keys of the batch are in one slot. It is false if more input follows the batch.
 	OneSlot() bool
+	// OrderMatters reports whether two commands outside a transaction have the same key, and one of them may write.
+	OrderMatters() bool
 	// Attempt describes the batch's first command on a slot.
 	Attempt(slot object.Slot) Attempt
 }
@@ -52,6 +55,8 @@ type Router struct {
 	loops   loopBreaker
 	roster  roster
 	named   bool // the client has named its library
+	ordered bool // the order has mattered in some batch of a refusable library
+	scanned bool // the present batch was checked for that
 }
 
 // Open records the map under which the connection was opened.
@@ -96,6 +101,7 @@ func (r *Router) Begin(h *History, now time.Duration, partial bool) {
 		r.fences = slices.DeleteFunc(r.fences, func(f *fence) bool { return f.expired(h, now) })
 	}
 	r.began, r.partial = now, partial
+	r.scanned = false
 }
 
 // HasFences reports whether any command was redirected recently. If not, End and RouteSeveral can be skipped.
@@ -110,10 +116,14 @@ func (r *Router) End(now time.Duration) {
 	}
 }
 
-// Route returns the verdict on a command, and the index of the member that its MOVED names.
+// Route returns the verdict on a command, and the index of the member that its MOVED names, or -1.
 func (r *Router) Route(h *History, c Command) (Verdict, int32) {
 	if r.roster != nil && c.Batch.Len() > 1 {
 		r.roster = nil
+	}
+	r.scanOrder(c)
+	if r.refuses(h, c) {
+		return Refuse, -1
 	}
 	verdict, target := r.decide(h, c)
 	r.nudger.busy.add(c.Slot)
@@ -123,6 +133,25 @@ func (r *Router) Route(h *History, c Command) (Verdict, int32) {
 		return Serve, -1
 	}
 	return verdict, target
+}
+
+// scanOrder records whether the client relies on the order of its pipelines.
+func (r *Router) scanOrder(c Command) {
+	if r.nudger.library.refusable && !r.ordered && !r.scanned {
+		r.ordered = c.Batch.OrderMatters()
+		r.scanned = true
+	}
+}
+
+// refuses reports whether a command may be a part of a scattered pipeline, whose other parts run at another node.
+// Running or redirecting the command could then undo a later write. A scattered part can look like a single command, so the evidence
+// is the connection's past: a client whose order has never mattered gets no errors.
+func (r *Router) refuses(h *History, c Command) bool {
+	if !r.ordered || !c.MayNudge {
+		return false
+	}
+	server := r.nudger.library.soleServer(h, c.Slot, c.Now)
+	return server >= 0 && server != h.Map.SelfIndex
 }
 
 // decide applies the rules for a client that can reach all nodes.

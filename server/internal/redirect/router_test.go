@@ -27,6 +27,7 @@ type world struct {
 	mixed   bool
 	partial bool
 	watches bool
+	ordered bool
 	attempt Attempt
 	length  int // of each batch
 }
@@ -64,6 +65,8 @@ func (w *world) down(nodes ...int) {
 }
 
 func (w *world) OneSlot() bool { return !w.mixed }
+
+func (w *world) OrderMatters() bool { return w.ordered }
 
 func (w *world) Attempt(object.Slot) Attempt { return w.attempt }
 
@@ -128,6 +131,32 @@ func TestRules(t *testing.T) {
 			w.want(0, slotOf(2, 0), Nudge, 3)
 			w.want(0, slotOf(2, 1), Nudge, 3)
 			w.want(0, stray, Serve, -1)
+		},
+		"GLIDE is refused for a slot of a lost primary, once its order has mattered": func(w *world) {
+			w.conns[0].SetLibrary("GlideJS")
+			w.ordered = true
+			w.want(0, own, Serve, -1)
+			w.ordered = false
+			w.down(2)
+			w.want(0, slotOf(2, 0), Refuse, -1)
+			w.want(time.Hour, slotOf(2, 0), Refuse, -1)
+			w.want(0, foreign, NoReplica, 1)
+			w.watches = true
+			w.want(0, slotOf(2, 0), Serve, -1)
+		},
+		"GLIDE is not nudged to a replica that would refuse it": func(w *world) {
+			w.conns[2].SetLibrary("GlideJS")
+			w.down(1)
+			w.down(0, 1)
+			if verdict, _ := w.send(0, 2, slotOf(1, 0)); verdict != Serve {
+				w.t.Fatalf("a slot from the first loss has the verdict %d", verdict)
+			}
+		},
+		"StackExchange.Redis is never refused": func(w *world) {
+			w.conns[0].SetLibrary("SE.Redis")
+			w.ordered = true
+			w.down(2)
+			w.want(0, slotOf(2, 0), Nudge, 3)
 		},
 		"StackExchange.Redis is nudged at once for a lost primary, but only to a node that it has dialled again": func(w *world) {
 			w.conns[0].SetLibrary("SE.Redis")
@@ -296,6 +325,36 @@ func TestAReplicaServesUnknownLibraries(t *testing.T) {
 			w.want(pause, slotOf(rapid.SampledFrom([]int{0, 2, 3}).Draw(t, "partition"), 0), Serve, -1)
 		}
 	})
+}
+
+// GLIDE sends each command of a pipeline to a random node while it has no connection to the node in its map.
+// The pipeline stays in order if one node runs its part, and no other node runs or redirects a command.
+func TestOneNodeRunsAScatteredPipeline(t *testing.T) {
+	for lost := range 4 {
+		w := newWorld(t, "GlideJS")
+		w.ordered = true
+		check := func(when string) {
+			var verdicts []Verdict
+			for node := range 4 {
+				if node != lost {
+					verdict, _ := w.send(0, int32(node), slotOf(lost, 0))
+					verdicts = append(verdicts, verdict)
+				}
+			}
+			slices.Sort(verdicts)
+			if !slices.Equal(verdicts, []Verdict{Serve, Refuse, Refuse}) {
+				t.Errorf("node %d %s: the other nodes have the verdicts %d", lost, when, verdicts)
+			}
+		}
+		w.down(lost)
+		check("has died")
+		w.now += time.Hour
+		check("is still down")
+		w.down()
+		check("has returned")
+		w.now += glideRedial - ms
+		check("may not have been dialled again")
+	}
 }
 
 func TestFenceOfHotSlotEndsBetweenPipelines(t *testing.T) {

@@ -88,6 +88,31 @@ func TestTransactionOfStackExchangeIsNotRedirected(t *testing.T) {
 	})
 }
 
+// While GLIDE's map names a dead node, it sends each command of a batch to a random node. A redirected DEL would run after the
+// RPUSH that went to the new primary.
+func TestScatteredBatchOfGlideFails(t *testing.T) {
+	for before, refused := range map[string]bool{
+		"DEL a; RPUSH a 1":                   true,
+		"GET a; SET a 1":                     true,
+		"SET a 1; SET {a}b 1":                false,
+		"GET a; GET a":                       false,
+		"SET a 1; MULTI; DEL a; DEL a; EXEC": false,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newStubServer(t, view(3, 3))
+			c := r.DialAs("GlideJS")
+			c.Pipelined(before)
+			after := view(3, 3, 2)
+			after.Version++
+			r.ring.Current.Store(servertest.MustTopology(t, after))
+			got := c.Pipelined("DEL " + keyOf(1)) // it has moved from node 2 to node 3
+			if !strings.HasPrefix(got, "-MOVED") || (got == "-"+resp.ErrOldMap.Error()) != refused {
+				t.Errorf("after %s: %s", before, got)
+			}
+		})
+	}
+}
+
 func TestMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newStubServer(t, view(5, 3))
