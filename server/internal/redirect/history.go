@@ -31,14 +31,14 @@ type History struct {
 	// Datacenter is the history of Map.Datacenter, or nil.
 	Datacenter *History
 
-	promoted []change // by member: when it got its first slot
-	moved    []change // by partition: when it got its primary
-	former   []string // by partition: the id of the primary before that, or empty if this node has seen no change
-	missing  []loss   // the lost primaries that have not returned, oldest first
-	lastLoss change   // also after that primary has returned
-	started  change   // the first map
-	lacking  bool     // some member has no slots
-	roster   roster   // shared by the connections that open under this map
+	promoted []change   // by member: when it got its first slot
+	moved    []change   // by partition: when it got its primary
+	former   [][]string // by partition: the ids of up to maxFormer earlier primaries, latest first
+	missing  []loss     // the lost primaries that have not returned, oldest first
+	lastLoss change     // also after that primary has returned
+	started  change     // the first map
+	lacking  bool       // some member has no slots
+	roster   roster     // shared by the connections that open under this map
 }
 
 // next returns the history that ends with t. h is nil for the first map.
@@ -47,7 +47,7 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 		return nil
 	}
 	n := &History{Map: t, promoted: make([]change, len(t.Members)), moved: make([]change, t.Partitions())}
-	n.former = make([]string, t.Partitions())
+	n.former = make([][]string, t.Partitions())
 	n.lacking, n.roster = len(t.Primaries()) < len(t.Members), rosterOf(t)
 	present := change{t.Version, now}
 	if h == nil {
@@ -63,9 +63,9 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 	}
 	for p := range n.moved {
 		slot := object.Slot(p * object.SlotCount / len(n.moved))
-		n.moved[p], n.former[p] = present, h.primaryOf(slot)
-		if h.primaryOf(slot) == n.primaryOf(slot) {
-			n.moved[p], n.former[p] = h.movedAt(slot), h.formerOf(slot)
+		n.moved[p], n.former[p] = h.movedAt(slot), h.formerOf(slot)
+		if old := h.primaryOf(slot); old != n.primaryOf(slot) {
+			n.moved[p], n.former[p] = present, withLatest(old, n.former[p])
 		}
 	}
 	n.missing = slices.DeleteFunc(slices.Clone(h.missing), func(l loss) bool { return n.isPrimary(l.id) || !l.within(lossWindow, now) })
@@ -75,6 +75,15 @@ func (h *History) next(t *topology.Topology, now time.Duration) *History {
 		}
 	}
 	return n
+}
+
+// maxFormer is how many earlier primaries of a partition a client's map may still name.
+const maxFormer = 4
+
+// withLatest returns a new list of former primaries that starts with id.
+func withLatest(id string, former []string) []string {
+	older := slices.DeleteFunc(slices.Clone(former), func(other string) bool { return other == id })
+	return slices.Insert(older[:min(len(older), maxFormer-1)], 0, id)
 }
 
 // For returns the history of the map that a client sees. local says that the client stays in this datacenter.
@@ -121,7 +130,7 @@ func (h *History) movedAt(slot object.Slot) change {
 	return h.moved[int(slot)*len(h.moved)/object.SlotCount]
 }
 
-func (h *History) formerOf(slot object.Slot) string {
+func (h *History) formerOf(slot object.Slot) []string {
 	return h.former[int(slot)*len(h.former)/object.SlotCount]
 }
 

@@ -60,18 +60,21 @@ func libraryNamed(name string) library {
 	return library{jedis: name == "jedis"}
 }
 
-// soleServer returns the only member that may run the commands on a slot that the library may be scattering, and otherwise -1.
-// The library's map names either the slot's primary or its former primary, so it scatters only if it lacks a connection to one of them.
+// soleServer returns the member that runs the commands on a slot that the library may be scattering, and otherwise -1.
+// The library's map names the slot's primary or a former primary, so it scatters only if it lacks a connection to one of them.
 func (l library) soleServer(h *History, slot object.Slot, now time.Duration) int32 {
-	if !l.refusable || h.formerOf(slot) == "" {
+	if !l.refusable {
 		return -1
 	}
-	primary, former := h.Map.Place(slot).Primary, h.index(h.formerOf(slot))
-	switch {
-	case !l.connected(h, former, now):
-		return primary
-	case !l.connected(h, primary, now):
-		return former
+	primary := h.Map.Place(slot).Primary
+	for i, id := range h.formerOf(slot) {
+		former := h.index(id)
+		if !l.connected(h, former, now) {
+			return primary
+		}
+		if i == 0 && !l.connected(h, primary, now) {
+			return former
+		}
 	}
 	return -1
 }

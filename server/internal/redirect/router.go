@@ -147,7 +147,7 @@ func (r *Router) scanOrder(c Command) {
 // Running or redirecting the command could then undo a later write. A scattered part can look like a single command, so the evidence
 // is the connection's past: a client whose order has never mattered gets no errors.
 func (r *Router) refuses(h *History, c Command) bool {
-	if !r.ordered || !c.MayNudge {
+	if !r.ordered || !c.MayNudge || h.Map.Place(c.Slot).Primary == h.Map.SelfIndex {
 		return false
 	}
 	server := r.nudger.library.soleServer(h, c.Slot, c.Now)

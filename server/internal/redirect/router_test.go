@@ -152,6 +152,23 @@ func TestRules(t *testing.T) {
 				w.t.Fatalf("a slot from the first loss has the verdict %d", verdict)
 			}
 		},
+		"GLIDE is refused for a slot that has moved again since its primary was lost": func(w *world) {
+			w.conns[0].SetLibrary("GlideJS")
+			w.ordered = true
+			w.down(1)
+			w.down(1, 2)
+			w.down(1)
+			w.want(glideRedial, slotOf(1, 0), Refuse, -1)
+		},
+		"GLIDE is served by a returned primary that it has dialled": func(w *world) {
+			w.conns[1].SetLibrary("GlideJS")
+			w.ordered = true
+			w.nodes[1].former[1] = []string{w.nodes[1].Map.Members[2].ID}
+			w.nodes[1].promoted[1] = change{w.version, w.now}
+			if verdict, _ := w.send(0, 1, slotOf(1, 0)); verdict != Serve {
+				w.t.Fatalf("the primary has the verdict %d", verdict)
+			}
+		},
 		"StackExchange.Redis is never refused": func(w *world) {
 			w.conns[0].SetLibrary("SE.Redis")
 			w.ordered = true
