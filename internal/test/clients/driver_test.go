@@ -31,7 +31,7 @@ type library struct {
 	alone bool
 	// keepsAway lists the keys with which the library does not move back to a returned node within a minute.
 	keepsAway []keyChoice
-	// excused lists the phases in which the library may lose and reorder pipelines, because it was just seen to do so on Redis Cluster.
+	// excused lists the phases in which the library may lose or reorder one pipeline for each worker, because it was just seen to do so on Redis Cluster.
 	excused []string
 	// scatters says that the library spreads a pipeline over random nodes while its map names a stopped node. Rondo fails such pipelines.
 	scatters bool

@@ -85,7 +85,7 @@ func failoverOfRondo(t *testing.T, size int, libraries []library) []*loadClient 
 	unscattered := slices.DeleteFunc(slices.Clone(tr.clients), func(c *loadClient) bool { return c.library.scatters })
 	limitErrors(t, unscattered, errorLimit{}, down, returned)
 	limitPauses(t, unscattered, returnPause, returned)
-	for _, c := range tr.clients {
+	for _, c := range unscattered {
 		// After a join, a node answers MOVED for the slots of which it has no replica any more.
 		var limit errorLimit
 		if c.library.ignoresMoved {

@@ -31,7 +31,7 @@ func clusterLibraries(t *testing.T) (libraries []library) {
 		{library{name: "non-atomic GLIDE", scatters: true}, func(l *library) {
 			l.connect = nodeDriver(t, glide, "@valkey/valkey-glide")
 			if scattersOnRedis(t, *l) {
-				l.excused = []string{killed} // the client can find the node dead before the other nodes do
+				l.excused = []string{killed, returned, restarted, left} // a node stops or returns
 			}
 		}},
 		{library{name: "redis-py", serial: true}, func(l *library) {

@@ -157,6 +157,11 @@ func (tr *traffic) requireIntact() {
 		if r := c.ledger.Of(phases...); len(r.Lost)+len(r.Reordered) > 0 {
 			tr.t.Errorf("%s: %d pipelines were lost, and %d reordered", c, len(r.Lost), len(r.Reordered))
 		}
+		for _, phase := range c.library.excused {
+			if r := c.ledger.Of(phase); len(r.Lost)+len(r.Reordered) > len(c.workers) {
+				tr.t.Errorf("%s, %s: %d pipelines were lost, and %d reordered", c, phase, len(r.Lost), len(r.Reordered))
+			}
+		}
 	}
 }
 
