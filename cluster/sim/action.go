@@ -80,6 +80,8 @@ func (a *action) widen(refs []object.ElementRef) []object.ElementRef {
 		return []object.ElementRef{{}}
 	case rec.client < 0 && class == classFilter && slices.ContainsFunc(a.op.w.filter, filterClear.isExpiry):
 		return append(slices.Clip(refs), object.ElementRef{}) // and the blocks of expired layers, which no command reads
+	case rec.client < 0 && class == classStrict && a.speller.key.shape != shapeString:
+		return append(slices.Clip(refs), object.ElementRef{})
 	case class != classHash && class != classTally || !c.verb.looksInside():
 	case c.field == 0 && a.op.drafted(): // a draft shows a deleted field only to a command that names it
 		refs = slices.Clip(refs)

@@ -132,7 +132,7 @@ func (w *world) checkOrder(rec *record, i int) {
 func (w *world) checkReplaced(rec *record, c *command, token uint64) {
 	o, ok := w.keys[c.key].replaced[token]
 	t, known := w.byToken(token)
-	if !ok || !known || o.finished >= rec.invoked || untold(t, o) {
+	if !ok || !known || o.finished >= rec.invoked || w.keys[c.key].lax && untold(t, o) {
 		return
 	}
 	w.fail("I9 fresh", c.key, "it shows %v, over which somebody wrote who had seen it, acknowledged at %d ms: %v", t.rec, o.finished/millisecond, rec)
@@ -158,7 +158,7 @@ func (w *world) checkAgain(token uint64) {
 // untold reports whether a blind write was stamped again above an operation of another primary that had seen it, because the
 // write's own node could not know of that operation. The write was still under way, and neither the replica that reported it
 // shadowed nor the node's own rows had the operation. Otherwise the value would name it as replaced. While two nodes act as the
-// primary, an overwritten value may therefore show again.
+// primary, an overwritten value may therefore show again. That excuses only a key with weak writes or plain-transactions.
 func untold(t touch, o overwritten) bool {
 	at := t.rec.written[t.i]
 	return t.command().verb.blind() && len(t.rec.evaluations) > 0 && t.rec.stamps[t.i][0].Before(at) && // stamped again

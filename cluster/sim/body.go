@@ -148,11 +148,21 @@ func (o *op) AppendReply(dst []byte) []byte {
 	return product.AppendReply(dst, o.real, &o.reply)
 }
 
-// TakeReply implements dynamo.ForwardedOp.
-func (o *op) TakeReply(b []byte) {
-	i, rest := cutUvarint(b)
+// decode returns the reply in a result of AppendReply.
+func (o *op) decode(b []byte) resp.Value {
+	_, rest := cutUvarint(b)
 	reply, err := product.TakeReply(o.real, rest)
 	if o.mustDecode(err) != nil {
+		return resp.Nil()
+	}
+	return reply
+}
+
+// TakeReply implements dynamo.ForwardedOp.
+func (o *op) TakeReply(b []byte) {
+	i, _ := cutUvarint(b)
+	reply := o.decode(b)
+	if o.w.violation != nil {
 		return
 	}
 	sent := &o.w.replies[i]

@@ -294,6 +294,9 @@ const patience = 300 * millisecond
 
 // begin hands an operation to a node.
 func (w *world) begin(n *node, rec *record, cl *client) {
+	for _, c := range rec.commands {
+		w.keys[c.key].lax = w.keys[c.key].lax || rec.write && !rec.byDefault()
+	}
 	chosen := rec.route(w)
 	if chosen.Path == route.TwoPhase {
 		cl.coordinate(n, rec)
@@ -340,10 +343,10 @@ func (c *clientCall) serve() error {
 
 func (c *clientCall) lateBy() Time { return c.node.time() - c.timesOut - c.granted }
 
-// wantsRecovery reports whether a recoverable call is recovered. A recovery run recovers all that a real node does. Other runs recover
-// only transactions, and leave a quarter of them open for the checks of unknown outcomes.
+// wantsRecovery reports whether a recoverable call is recovered. The strict keys, recovery runs and runs with only hiccups recover all that
+// a real node does. Other runs recover only transactions, and leave a quarter of them open for the checks of unknown outcomes.
 func (c *clientCall) wantsRecovery() bool {
-	if c.node.w.plan.has(featureRecovery) {
+	if p := c.node.w.plan; p.has(featureRecovery) || p.onlyHiccups || p.isStrict(c.rec) {
 		return true
 	}
 	timeout, ok := errors.AsType[*dynamo.TimeoutError](c.Err)
@@ -370,6 +373,9 @@ func (c *clientCall) answer(err error) {
 	}
 	c.gone = true
 	w := c.node.w
+	if err == nil && w.plan.isStrict(c.rec) {
+		c.rec.reply = wordsOf(&c.op.reply)
+	}
 	w.conclude(c.rec, err, c.op.results)
 	if c.rec.outcome == succeeded {
 		w.chaser.chase(c.rec)

@@ -58,7 +58,10 @@ const (
 	verbEnrol   // element n of the roster
 	verbStrike
 	verbXCreate // the group
-	verbs       = iota
+	verbSetXX
+	verbCount // of the elements
+	verbExpireTime
+	verbs = iota
 )
 
 func (v verb) String() string {
@@ -66,7 +69,7 @@ func (v verb) String() string {
 		"GET", "HGET", "SET", "SETEX", "SET KEEPTTL", "GETSET", "SETNX", "APPEND", "DEL", "EXPIRE", "PERSIST", "INCR", "HSET",
 		"HSET blind", "HDEL", "PUT", "DROP", "HINCR", "HEXPIRE", "HPERSIST", "HSWEEP", "PUSH", "POP", "SCORE", "BOOST", "LEAVE", "RANK",
 		"PUT blind", "FLUSH", "none", "XADD", "XREADGROUP", "XTRIM", "XDEL", "XLEN", "SWEEP", "JSON.SET", "JSON.DEL",
-		"BF.ADD", "BF clear", "ENROL", "STRIKE", "XGROUP CREATE",
+		"BF.ADD", "BF clear", "ENROL", "STRIKE", "XGROUP CREATE", "SET XX", "COUNT", "EXPIRETIME",
 	}[v]
 }
 
@@ -91,7 +94,7 @@ func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }
 func (v verb) sweeps() bool { return v == verbSweep || v == verbHSweep }
 
 func (v verb) reads() bool {
-	return v == verbGet || v == verbHGet || v == verbRank || v == verbXLen || v == verbNone
+	return v == verbGet || v == verbHGet || v == verbRank || v == verbXLen || v == verbNone || v == verbCount || v == verbExpireTime
 }
 
 // clears reports whether the command ends everything older of the key when it takes effect.

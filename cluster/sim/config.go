@@ -60,6 +60,8 @@ type Config struct {
 	Clocks bool
 	// Late lets nodes judge their peers late, at random.
 	Late bool
+	// Hiccups pauses nodes between two steps, for 30 to 400 ms.
+	Hiccups bool
 	// Feed turns the change feed on.
 	Feed bool
 	// Upgrade has no effect.
@@ -100,6 +102,9 @@ func (c Config) String() string {
 	}
 	if c.Late {
 		text += " -late"
+	}
+	if c.Hiccups {
+		text += " -hiccups"
 	}
 	if c.Feed {
 		text += " -feed"

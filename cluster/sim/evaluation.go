@@ -42,6 +42,8 @@ func (e *evaluation) judge() {
 		o.json.judge(e)
 	case classFeed: // only the finale reads it, and repeats a read that fails
 		o.w.feed.streams[c.key-o.w.plan.feed.first] = e.reply.Elems
+	case classStrict: // I10 judges the reply that reaches the client
+		e.res.looked = false
 	case classRoster:
 		runRoster(c, e.res, e.key, e.m)
 	default:

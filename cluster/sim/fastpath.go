@@ -29,6 +29,7 @@ func (n *node) offer(p int, input func(*dynamo.FastPath, *dynamo.Partition) bool
 	if taken {
 		n.arm(p)
 		n.watchTransfer(p)
+		n.stepped()
 	}
 	return taken
 }

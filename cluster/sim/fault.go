@@ -156,6 +156,7 @@ func (w *world) awaitStorm() {
 	w.scheduleRounds()
 	w.scheduleDuels()
 	w.hideIncrements()
+	w.startContest()
 }
 
 // maySplit reports whether a worker or a visitor may cause a fault of its own.

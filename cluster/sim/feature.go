@@ -43,6 +43,7 @@ const (
 	featurePipelines
 	featureFeed
 	featureLate
+	featureHiccups
 	featureCount
 )
 
@@ -78,6 +79,7 @@ var features = [featureCount]struct {
 	featureLabels:  {name: "labels", share: 0.08, mildest: ProfileStable, fault: 1 << faultChanges},
 	featureSick:    {name: "sick", share: 0.25, mildest: ProfileStable, fault: 1 << faultSick},
 	featureLate:    {name: "late", share: 0.25, mildest: ProfileStable, fault: 1 << faultSick},
+	featureHiccups: {name: "hiccups", share: 0.5, mildest: ProfileStable, fault: 1 << faultPause},
 
 	featureLosses: {name: "losses", share: 0.12, mildest: ProfileChaos, fault: 1 << faultChanges, implies: 1 << featureChanges},
 	featureDuels:  {name: "duels", share: 0.3, mildest: ProfileChaos, fault: 1 << faultDuel},
@@ -127,12 +129,12 @@ func (s featureSet) String() string {
 func (c Config) forced() featureSet {
 	return featureSet(b2u(c.Spans)<<featureSpans | b2u(c.Mixed)<<featureMixed | b2u(c.Recovery)<<featureRecovery |
 		b2u(c.Power)<<featurePower | b2u(c.Disks)<<featureDisks | b2u(c.Tier)<<featureTier | b2u(c.Clocks)<<featureClocks |
-		b2u(c.Feed)<<featureFeed | b2u(c.Late)<<featureLate)
+		b2u(c.Feed)<<featureFeed | b2u(c.Late)<<featureLate | b2u(c.Hiccups)<<featureHiccups)
 }
 
 // drawFeatures draws the profile and the features. A feature that the config forces can make the drawn profile harsher.
 func (p *plan) drawFeatures(c Config) {
-	p.profile = []Profile{ProfileChaos, ProfileStable, ProfileCalm}[p.rng("profile").pick([]int{78, 17, 5})]
+	p.profile = []Profile{ProfileChaos, ProfileStable, ProfileCalm}[p.rng("profile").pick([]int{74, 21, 5})]
 	for f, about := range features {
 		if c.forced().has(feature(f)) {
 			p.profile = min(p.profile, about.mildest)

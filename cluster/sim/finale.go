@@ -138,7 +138,7 @@ func (f *finale) wait() {
 		w.feed.check()
 		w.checkGroups()
 		for key := range w.plan.keys {
-			if w.violation == nil && w.plan.profile != ProfileChaos {
+			if w.violation == nil && w.promisesOrder(key) {
 				w.checkLinear(key)
 			}
 		}

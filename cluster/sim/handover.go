@@ -6,7 +6,7 @@ import "github.com/rondokv/rondo/cluster/quorum"
 // each from another moment on and for another time, nodes are sick, or the ring changes by plan. The operations on a key must still have
 // the results of a single Redis.
 func (p *plan) drawHandovers(r rng, c Config) {
-	if p.handovers = (r.chance(0.4) || p.has(featureSick) || p.has(featureLate)) && p.profile == ProfileStable; !p.handovers {
+	if p.handovers = (r.chance(0.4) || p.has(featureSick) || p.has(featureLate) || p.has(featureHiccups)) && p.profile == ProfileStable; !p.handovers {
 		return
 	}
 	p.faults = [faultKinds]faultPlan{}

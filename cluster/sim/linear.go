@@ -5,21 +5,28 @@ import (
 	"slices"
 )
 
-// checkLinear is I10. Where every node sees every other all the time, each key has one primary, which runs one operation after
-// the other on its own rows, and reads at QUORUM show what a majority holds. So one order of all operations on a key must explain
+// promisesOrder reports whether I10 holds for a key. Where every node sees every other all the time, each key has one primary, which runs
+// one operation after the other, even with plain-transactions. Under other faults, the key needs default settings and a real node's recovery.
+func (w *world) promisesOrder(key int) bool {
+	k := &w.plan.keys[key]
+	recovered := k.receipts && k.class == classText && !w.keys[key].lax && !w.plan.has(featureLazy)
+	return w.plan.profile != ProfileChaos || k.class == classStrict || recovered
+}
+
+// checkLinear is I10. One order of all operations on a key must explain
 // what each of them saw, and no operation may come before one that was answered before it began. Operations with an unknown
 // outcome may be anywhere after their beginning, or nowhere.
 //
 // The search is that of Wing and Gong (1993) with the memory of Lowe (2017): a state that was reached with the same set of
 // operations is not tried again. After a bounded number of steps it gives up, and reports that.
 func (w *world) checkLinear(key int) {
-	if c := w.plan.keys[key].class; c == classSiblings || c == classTally || c == classBoard || c.forVisitors() {
+	if c := w.plan.keys[key].class; c == classSiblings || c == classTally || c == classBoard || c.forVisitors() && c != classStrict {
 		return // concurrent values have no single order, a tally is only added to, and the other classes have checks of their own
 	}
 	if w.plan.groupOf(key) != nil {
 		return
 	}
-	l := linear{class: w.plan.keys[key].class, padded: w.plan.padded, seen: map[searched]bool{}}
+	l := linear{class: w.plan.keys[key].class, shape: w.plan.keys[key].shape, padded: w.plan.padded, seen: map[searched]bool{}}
 	for _, t := range w.keys[key].touched {
 		if t.rec.outcome == refused || t.rec.outcome != succeeded && (!t.rec.write || len(t.rec.evaluations) == 0) {
 			continue
@@ -40,15 +47,20 @@ func (w *world) checkLinear(key int) {
 		return 0
 	})
 	l.done = make([]byte, (len(l.ops)+7)/8)
-	if l.search(model{}, 0) {
+	if l.search(model{}) {
 		w.totals.Checks[checkLinear]++
+		*w.totals.ofCheck(checkStrict) += b2u(l.class == classStrict)
 		return
 	}
 	if l.steps >= maxLinear {
 		w.totals.Checks[checkUndecided]++
 		return
 	}
-	w.fail("I10 linear", key, "no order of the operations explains the answers; at most %d of %d fit", l.deepest, len(l.ops))
+	w.fail("I10 linear", key, "no order of the operations explains %v", l.stuck)
+	if v := w.violation; v.Invariant == "I10 linear" { // the later operations do not matter
+		relevant := slices.DeleteFunc(slices.Clone(w.keys[key].touched), func(t touch) bool { return t.rec.invoked > l.stuck.finished })
+		v.History = v.History[:min(len(relevant), len(v.History))]
+	}
 }
 
 const maxLinear = 300_000
@@ -65,6 +77,8 @@ type model struct {
 	exists bool
 	number int64
 	fields [fields]uint64 // tokens
+
+	lastsUntil int64 // the expiry of a strict key; 0: none
 }
 
 // searched is a state that the search has reached with a set of operations.
@@ -74,35 +88,37 @@ type searched struct {
 }
 
 type linear struct {
-	class   class
-	padded  bool
-	ops     []entry // by beginning
-	done    []byte  // bit by op: in the order already
-	seen    map[searched]bool
-	steps   int
-	deepest int
+	class  class
+	shape  shape
+	padded bool
+	ops    []entry // by beginning
+	done   []byte  // bit by op: in the order already
+	seen   map[searched]bool
+	steps  int
+	stuck  *record // the latest answer that the search has had to explain next
 }
 
 func (l *linear) isDone(i int) bool { return l.done[i/8]>>(i%8)&1 != 0 }
 
 // search extends the order by one operation after the other.
-func (l *linear) search(m model, placed int) bool {
-	l.deepest = max(l.deepest, placed)
+func (l *linear) search(m model) bool {
 	// Whoever has not begun when another has been answered cannot come before it.
 	limit := Time(1 << 62)
-	left := false
+	var due *record
 	first := 0
 	for first < len(l.ops) && l.done[first/8] == 0xff {
 		first += 8
 	}
 	for i := first; i < len(l.ops) && l.ops[i].from <= limit; i++ {
-		if !l.isDone(i) && l.ops[i].known {
-			left = true
-			limit = min(limit, l.ops[i].to)
+		if !l.isDone(i) && l.ops[i].known && l.ops[i].to <= limit {
+			due, limit = l.ops[i].rec, l.ops[i].to
 		}
 	}
-	if !left {
+	if due == nil {
 		return true // what is unknown need not have happened
+	}
+	if l.stuck == nil || l.stuck.finished < limit {
+		l.stuck = due
 	}
 	mark := searched{string(l.done), m}
 	if l.seen[mark] {
@@ -121,11 +137,11 @@ func (l *linear) search(m model, placed int) bool {
 			return false
 		}
 		next, ok := l.apply(m, e)
-		if !ok {
+		if !ok || !e.known && next == m {
 			continue
 		}
 		l.done[i/8] |= 1 << (i % 8)
-		if l.search(next, placed+1) {
+		if l.search(next) {
 			return true
 		}
 		l.done[i/8] &^= 1 << (i % 8)
@@ -135,6 +151,9 @@ func (l *linear) search(m model, placed int) bool {
 
 // apply runs an operation on m as Redis would; false when it has seen something else.
 func (l *linear) apply(m model, e *entry) (model, bool) {
+	if l.class == classStrict {
+		return l.shape.runStrict(m, e)
+	}
 	if !e.known {
 		return l.run(m, e.command(), nil)
 	}

@@ -69,8 +69,9 @@ type node struct {
 	lastPause   Time // when the last pause ended
 	backlog     []event
 	doom        *doom
-	standsIn    Time // when an owner last could not run an operation that this node had forwarded
-	forgetting  bool // the step under way removes what a round has let go
+	hiccup      *hiccup // nil: none is due
+	standsIn    Time    // when an owner last could not run an operation that this node had forwarded
+	forgetting  bool    // the step under way removes what a round has let go
 
 	disk
 	wallClock
@@ -313,6 +314,7 @@ func (n *node) step(p int, do func(*dynamo.Partition)) {
 	}
 	n.arm(p)
 	n.watchTransfer(p)
+	n.stepped()
 }
 
 // borrow returns the workspace that was used last, unless a step under way has it.

@@ -26,6 +26,7 @@ const (
 	classDocument
 	classFilter
 	classRoster
+	classStrict
 	classFeed // a stream of the change feed
 )
 
@@ -33,7 +34,7 @@ const (
 func (c class) forVisitors() bool { return c >= classStream }
 
 func (c class) String() string {
-	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document", "filter", "roster", "feed"}[c]
+	return [...]string{"text", "counter", "hash", "siblings", "tally", "queue", "board", "stream", "document", "filter", "roster", "strict", "feed"}[c]
 }
 
 // fields is how many elements the keys of class hash use.
@@ -42,6 +43,7 @@ const fields = 4
 // keyPlan is one key of a run.
 type keyPlan struct {
 	class  class
+	shape  shape // of a strict key
 	name   []byte
 	slot   object.Slot
 	resets bool // a counter that is also set and deleted
@@ -74,6 +76,7 @@ type plan struct {
 	keys       []keyPlan
 	common     int   // so many of the keys are for clients, the others for workers, groups, visitors and recipes
 	idle       []int // the keys of the recipes of rounds
+	strict     []int // the keys of class strict
 	recovered  int   // the first of the three keys of the recipe failover
 	cacheKeys  int   // the last so many keys are a cache
 	workers    int
@@ -118,6 +121,8 @@ type plan struct {
 	failovers     bool // the recipe failover is on
 	onlyFailovers bool // no other fault is on
 	handovers     bool // primaries change, though no node and no message is ever lost
+	onlyHiccups   bool // hiccups and verdicts of lateness are the only faults
+	rifts         bool // the contest may cut links
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
 	unread    bool // the last round comes before each key is read
@@ -164,7 +169,9 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.addLedgers(p.rng("ledgers"), c.Without)
 	p.addStreaks(p.rng("streaks"))
 	p.drawFeed(p.rng("feed"))
+	p.addStrictKeys(p.rng("strict keys"), c.Without)
 	p.addRecipeKeys()
+	p.calmForHiccups()
 	return p
 }
 
@@ -433,6 +440,9 @@ func (p *plan) String() string {
 		p.netMin/microsecond, p.netMean/microsecond, p.loss, p.repeat, p.tail, p.tailMean/millisecond, p.syncMean/microsecond,
 		p.skew/millisecond, p.maxDrift/millisecond, p.codec)
 	text += p.rings.String() + p.register.String()
+	if p.onlyHiccups {
+		text += "; only-hiccups"
+	}
 	text += "; features " + p.featureSet.String() + "; faults"
 	for f := range p.faults {
 		if p.faults[f].every > 0 {

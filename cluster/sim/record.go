@@ -46,6 +46,7 @@ type record struct {
 	outcome  outcome
 	err      error
 	results  []result
+	reply    string // of a command on a strict key: see wordsOf
 
 	transacts bool                // the setting plain-transactions is off for it
 	covered   bool                // its recovery has made a repeat or a renewal
@@ -93,7 +94,9 @@ func (r *record) String() string {
 	for i := range r.commands {
 		text += " " + r.commands[i].String()
 		if r.outcome == succeeded {
-			if res := &r.results[i]; res.looked {
+			if res := &r.results[i]; r.reply != "" {
+				text += fmt.Sprintf(" got %q", r.reply)
+			} else if res.looked {
 				text += " saw " + res.saw.String()
 				if len(res.list)+len(res.gone) > 0 {
 					text += fmt.Sprintf(" list %x took %x", res.list, res.gone)
@@ -137,6 +140,7 @@ type keyHistory struct {
 	replicas  int         // when the run began
 	moved     bool        // its owners have changed since: levels by number promise nothing any more
 	relocated bool        // other nodes are its replicas than were once
+	lax       bool        // it has had a write below QUORUM, or with plain-transactions
 	floors    []pair      // by how many replicas are known to hold it
 	edges     edges
 	replaced  map[uint64]overwritten // by token: when somebody who had seen it and wrote over it was first acknowledged at QUORUM or above
@@ -298,6 +302,7 @@ func (w *world) conclude(rec *record, err error, results []result) {
 		rec.outcome = w.outcomeOf(rec, err)
 	}
 	w.checkCalm(rec)
+	w.checkUnharmed(rec)
 	for key := range w.plan.keys { // while replicas differ in every way
 		if c := &rec.commands[0]; c.verb == verbFlush || rec.id%8 == 0 && c.key == key {
 			w.compareDigests(key)
@@ -323,8 +328,8 @@ func (w *world) conclude(rec *record, err error, results []result) {
 		w.checkRefused(rec)
 	case succeeded:
 		rec.checkOnce(w)
-		if w.plan.groupOf(rec.commands[0].key) != nil || w.plan.has(featureLazy) {
-			return // see checkGroupOrder
+		if w.plan.groupOf(rec.commands[0].key) != nil || w.plan.has(featureLazy) || w.plan.isStrict(rec) {
+			return // see checkGroupOrder and checkLinear
 		}
 		if rec.commands[0].verb == verbFlush {
 			w.checkFlushed(rec)

@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/resp"
 	product "github.com/rondokv/rondo/server/command"
 )
 
@@ -65,10 +64,13 @@ func (p recoveryPeers) trace(step string, answer []byte, err error) {
 const leavingClients = 16
 
 // Abandoned implements recovery.Op.
-func (o *op) Abandoned() bool { return o.rec.id%leavingClients == 1 }
+func (o *op) Abandoned() bool { return o.rec.id%leavingClients == 1 && !o.w.plan.onlyHiccups }
 
 // WantsReceipt implements recovery.Op.
 func (o *op) WantsReceipt() bool {
+	if o.w.plan.isStrict(o.rec) {
+		return product.RecoveryOf(o.action(0).calls...) != product.NoRecovery
+	}
 	c := &o.rec.commands[0]
 	return o.w.plan.keys[c.key].receipts && len(o.rec.commands) == 1 && (c.verb == verbSet || c.verb == verbPop)
 }
@@ -84,14 +86,14 @@ func (o *op) Repeat(after object.HLC, first *receipt.Receipt) recovery.Repeat {
 	o.rec.covered = true
 	c := &coverOp{op: o.w.newOp(o.rec), first: product.FirstRun{After: after}}
 	if first != nil {
-		c.first = product.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: resp.OK()}
+		c.first = product.FirstRun{After: after, Primary: first.Primary, First: first.First, Last: first.Last, Reply: c.decode(first.Reply)}
 		c.firstReply = first.Reply
 	}
 	c.prepare()
 	return c
 }
 
-// coverOp covers a plain write that may be on a dead disk. It is the repeat of a SET, or the renewal of a pop.
+// coverOp covers a plain write that may be on a dead disk. It is the repeat of an overwrite, or the renewal of a pop.
 type coverOp struct {
 	*op        // the covered write
 	first      product.FirstRun
@@ -157,7 +159,7 @@ func (o *coverOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}
 	o.results, o.reply = nil, o.cover.Eval(in, v, new(object.Mutation))
 	if _, undecided := product.Undecided(o.reply); !undecided {
-		o.action(0).real = o.cover // a repeat that runs must do what its SET does
+		o.action(0).real = o.cover // a repeat that runs must do what its overwrite does
 		o.op.Eval(in, v, m)
 	}
 }

@@ -132,29 +132,19 @@ func (l latePeers) strike() {
 	}
 	peer, lasts, share := w.nodes[r.IntN(len(w.nodes))], r.around(w.plan.lateness.lasts), oneOf(r, 0.3, 0.7, 1)
 	w.trace.line(w.now, peer.index, onFault, [3]uint64{uint64(faultSick), uint64(sickness.Late), uint64(lasts)}, func() string { return "late" })
-	if r.chance(0.3) && peer.pausedUntil <= w.now {
-		peer.pause(min(lasts, longestHiccup))
+	if r.chance(0.3) && peer.pausedUntil <= w.now && !w.plan.onlyHiccups { // there, two pauses must not add up
+		peer.pause(min(lasts, unnoticedPause))
 		peer.hiccupUntil = peer.pausedUntil
 	}
 	for _, observer := range w.nodes {
 		if observer != peer && r.chance(share) {
-			w.after(r.around(10*millisecond), observer, func() { l.judge(observer, peer, lasts) })
+			w.after(r.around(10*millisecond), observer, func() {
+				observer.judge(peer, lateness{overdue: w.now + lasts, late: w.now + lasts + r.around(lasts)})
+			})
 		}
 	}
 	l.schedule()
 }
 
-// longestHiccup is a pause that neither the node nor the failure detectors of its peers notice.
-const longestHiccup = 150 * millisecond
-
-func (l latePeers) judge(observer, peer *node, lasts Time) {
-	w := l.w
-	if w.phase != chaos || observer.pausedUntil > w.now {
-		return
-	}
-	w.totals.effects[judgedLate]++
-	observer.lateness[peer.id] = lateness{overdue: w.now + lasts, late: w.now + lasts + l.r.around(lasts)}
-	for p := range observer.parts {
-		observer.step(p, func(part *dynamo.Partition) { part.Overdue(observer.time(), peer.id) })
-	}
-}
+// unnoticedPause is a pause that neither the node nor the failure detectors of its peers notice.
+const unnoticedPause = 150 * millisecond

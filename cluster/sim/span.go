@@ -61,7 +61,7 @@ type spanning struct {
 // drawSpanLimits draws limits, which a few transactions exceed while there are faults.
 func (w *world) drawSpanLimits(r rng) span.Limits {
 	switch {
-	case w.plan.profile == ProfileCalm:
+	case w.plan.profile == ProfileCalm, w.plan.onlyHiccups:
 		return span.Limits{Time: 30 * second}
 	case w.phase == chaos && r.chance(0.03):
 		return span.Limits{Keys: oneOf(r, 0, 2), Bytes: oneOf(r, 0, 700), Time: r.log(5*millisecond, second)}

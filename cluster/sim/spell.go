@@ -18,6 +18,9 @@ type speller struct {
 
 // spell returns the real commands that a command stands for. It returns none if the simulator makes the changes itself.
 func (s speller) spell(c *command) []product.Invocation {
+	if s.key.class == classStrict {
+		return s.onStrict(c)
+	}
 	switch c.verb {
 	case verbGet:
 		return s.get(c)
