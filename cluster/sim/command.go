@@ -115,6 +115,7 @@ type command struct {
 	n     int64     // INCR: by how much, also less than 0; SETEX, SETNX, EXPIRE, PUT: ms until then
 	entry stream.ID // XDEL; for a follower, the first id that it reads
 	path  string    // in the document
+	form  string    // on a strict key: see strictCommand
 
 	scripted bool // a pipeline sends it as a script of its own
 
@@ -160,7 +161,7 @@ func lastToken(value []byte) (uint64, bool) {
 }
 
 func (c *command) String() string {
-	text := fmt.Sprintf("%v key %d", c.verb, c.key)
+	text := fmt.Sprintf("%s key %d", cmp.Or(c.form, c.verb.String()), c.key)
 	if c.field != 0 {
 		text += fmt.Sprintf(".%c", c.field)
 	}

@@ -32,6 +32,24 @@
 // others that hear them, are sick or judged late, or because the ring changes by plan. The operations on a key must have the results of a single Redis there
 // too.
 //
+// # Strict keys
+//
+// Every run without lazy disks has two strict keys: a string, and a hash, set, sorted set or stream. They get only real commands at QUORUM, which are
+// routed and recovered as with default settings. In each of six rounds, four clients at several nodes mix plain overwrites, transactions and reads on
+// one of these keys. Most rounds begin with a race, such as several ZREMs of one member, or SET XX beside DEL. In the profile chaos, some rounds cut the
+// link between the first two replicas.
+//
+// I10 holds for these keys in every profile, with no exception for two primaries. It compares the clients' replies with those of one Redis, including
+// counts, expiry times and stream ids. The expiries never pass. A stream gets its ids from the clock only if no ring changes and the feature clocks is off.
+//
+// # Hiccups
+//
+// With the feature hiccups, a round on a strict key may pause a replica after any of its next steps, for 30 to 400 ms. The peers soon judge it late. When
+// it resumes, the messages that have waited arrive in any order.
+//
+// If such a run is stable, and has neither sick nodes nor changes of the ring, its plan says only-hiccups. Its only faults are one pause at a time and
+// verdicts of lateness, and its timeout is the default of 800 ms. No command may fail then: see I68.
+//
 // # Features
 //
 // Each seed draws each feature from a random stream that is derived from the seed and the feature's name. No feature takes another away, so
@@ -55,6 +73,7 @@
 //	labels     an operator changes racks and datacenters
 //	sick       nodes announce a full disk, a slow disk or a starved processor
 //	late       nodes judge their peers late, at random. Some of these peers pause briefly
+//	hiccups    see its section
 //	streaks    calm sequences of transactions over several slots, which use multi-steps and end in an ambush
 //	duels, lazy, power, disks, tier, clocks, recovery   see their sections
 //	staged     one recipe changes the ring whenever the ring is at rest: laggard, outdate, halfway, shrink, strand or linger
@@ -245,7 +264,7 @@
 //	I7  unique      no stamp, counter name or dot stands for two things
 //	I8  refused     a write that was answered "nothing was stored" is in no row
 //	I9  fresh       a read that shares a replica with every write of some level sees those acknowledged before it began
-//	I10 linear      while no node and no message is lost, one order of the operations on a key explains all answers
+//	I10 linear      one order of the operations on a key explains all answers: under all faults for strict keys, and outside chaos for the other keys
 //	I11 weak        writes acknowledged below QUORUM are in the final rows too, or something with a greater stamp is
 //	I12 answers     every operation is answered in time, with an error that may be; without faults none fails on a group of several slots
 //	I13 frozen      a message does not change after it was sent
@@ -297,6 +316,7 @@
 //	I65 command     each evaluation of a real command has the reply and the changes that the model expects for the same rows
 //	I66 forward     each forwarded operation can be parsed, and its reply arrives as it was sent
 //	I67 pipeline    the commands of a pipeline keep the order and the levels that docs/transactions.md promises
+//	I68 hiccup      if hiccups and verdicts of lateness are the only faults, no command fails at QUORUM with default settings
 //	I70 time        soon after the wall clocks are right, all members have the right time in one era, and take clients
 //	I71 minority    a minority's wrong clocks do not move the time of a confirmed node, and its guesses move it by the accepted drift at most
 //	I72 confirmed   a node's time counts as confirmed, and so may delete data, only after half of the clocks have reached it

@@ -33,8 +33,6 @@ func (p *plan) calmForHiccups() {
 	p.think = 3 * contestRounds * second * Time(p.clients) / Time(p.ops) // so that the clients outlast the contest
 }
 
-func (c *contest) hiccup(n *node) { n.hiccup = &hiccup{r: c.r, steps: c.r.between(1, 30)} }
-
 // stepped follows each step of a core.
 func (n *node) stepped() {
 	h, w := n.hiccup, n.w

@@ -13,9 +13,8 @@ func (w *world) promisesOrder(key int) bool {
 	return w.plan.profile != ProfileChaos || k.class == classStrict || recovered
 }
 
-// checkLinear is I10. One order of all operations on a key must explain
-// what each of them saw, and no operation may come before one that was answered before it began. Operations with an unknown
-// outcome may be anywhere after their beginning, or nowhere.
+// checkLinear is I10. One order of all operations on a key must explain what each of them saw, and no operation may come before one that
+// was answered before it began. Operations with an unknown outcome may be anywhere after their beginning, or nowhere.
 //
 // The search is that of Wing and Gong (1993) with the memory of Lowe (2017): a state that was reached with the same set of
 // operations is not tried again. After a bounded number of steps it gives up, and reports that.

@@ -33,6 +33,32 @@ func linearWorld(steps []step) *world {
 	return w
 }
 
+func TestStrictRepliesAreJudged(t *testing.T) {
+	for name, c := range map[string]struct {
+		shape shape
+		steps []step // saw is the reply
+		ok    bool
+	}{
+		"one removal counts": {shapeZSet, []step{{verbHSet, 1, 2, "1", 1}, {verbHDel, 3, 9, "0", 2}, {verbHDel, 4, 5, "1", 3}}, true},
+		"both count":         {shapeZSet, []step{{verbHSet, 1, 2, "1", 1}, {verbHDel, 3, 9, "1", 2}, {verbHDel, 4, 5, "1", 3}}, false},
+		"unknown removal":    {shapeSet, []step{{verbHSet, 1, 2, "1", 1}, {verbHDel, 3, 0, "", 2}, {verbCount, 4, 5, "1", 3}, {verbHSet, 6, 7, "1", 4}}, true},
+		"undone DEL":         {shapeString, []step{{verbSet, 1, 2, "OK", 1}, {verbSetXX, 3, 6, "OK", 2}, {verbDel, 4, 5, "1", 3}, {verbGet, 7, 8, "2;", 4}}, false},
+		"next id":            {shapeNumbered, []step{{verbXAdd, 1, 0, "", 1}, {verbXAdd, 2, 3, "0-2", 2}}, true},
+		"id jumps":           {shapeNumbered, []step{{verbXAdd, 1, 2, "0-1", 1}, {verbXAdd, 3, 4, "0-1048576", 2}}, false},
+		"sequence jumps":     {shapeTimed, []step{{verbXAdd, 1, 2, "7-0", 1}, {verbXAdd, 3, 4, "8-1048576", 2}}, false},
+	} {
+		w := linearWorld(c.steps)
+		w.plan.keys[0] = keyPlan{class: classStrict, shape: c.shape}
+		for i, rec := range w.records {
+			rec.reply, rec.commands[0].field = c.steps[i].saw, fieldName(0)
+		}
+		w.checkLinear(0)
+		if ok := w.violation == nil; ok != c.ok {
+			t.Errorf("%s: linear %t, want %t", name, ok, c.ok)
+		}
+	}
+}
+
 func TestCheckLinear(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps []step

@@ -168,10 +168,10 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawRegister(p.rng("register"))
 	p.addLedgers(p.rng("ledgers"), c.Without)
 	p.addStreaks(p.rng("streaks"))
+	p.calmForHiccups()
 	p.drawFeed(p.rng("feed"))
 	p.addStrictKeys(p.rng("strict keys"), c.Without)
 	p.addRecipeKeys()
-	p.calmForHiccups()
 	return p
 }
 

@@ -216,18 +216,20 @@ func (p *plan) addStrictKeys(r rng, without FaultSet) {
 	}
 }
 
-// contest lets clients at several nodes use a strict key at once, in rounds. A round may bring a fault of its own.
+// contest lets clients at several nodes use a strict key at once, in rounds. A round may bring a hiccup, or cut the link between the
+// first two replicas.
 type contest struct {
 	w       *world
 	r       rng
+	key     int // of the present round
 	rounds  int // that may still begin
 	playing int // clients of the present round
 }
 
 const (
 	contestRounds = 6
-	// A round has contestants clients, and each of them sends contestCommands commands.
-	contestants, contestCommands = 4, 4
+	// A round has contestants clients, and each of them sends up to contestCommands commands.
+	contestants, contestCommands = 4, 6
 	// maxOpen limits the writes of a key whose outcome is unknown, because each of them may double the search for an order.
 	maxOpen = 8
 )
@@ -259,13 +261,43 @@ func (c *contest) round() {
 	if w.phase != chaos {
 		return
 	}
-	key := oneOf(r, w.plan.strict...)
-	replicas := w.replicasOf(key)
-	switch {
-	case w.plan.has(featureHiccups) && (!w.maySplit() || r.chance(0.6)):
-		c.hiccup(oneOf(r, replicas[0], replicas[0], oneOf(r, replicas...)))
-	case w.maySplit() && w.plan.rifts && len(replicas) > 2 && r.chance(0.3):
-		c.rift(replicas[0], replicas[1])
+	c.key = oneOf(r, w.plan.strict...)
+	replicas := w.replicasOf(c.key)
+	if !w.maySplit() || !w.plan.rifts || len(replicas) < 3 || !r.chance(0.3) {
+		c.open()
+		return
+	}
+	a, b, lasts := replicas[0], replicas[1], 40*w.plan.trip()
+	w.totals.Faults[faultRift]++
+	w.cut(lasts, func(from, to *node) bool { return from == a && to == b || from == b && to == a })
+	a.suspect(b, w.now+lasts)
+	b.suspect(a, w.now+lasts)
+	c.open()
+}
+
+// open begins most rounds with a race: one client writes the key, and then all clients send a command that depends on that write.
+func (c *contest) open() {
+	race := func(write verb, openings ...verb) {
+		c.send(c.w.replicasOf(c.key)[0], c.command(write, 0), func() { c.begin(openings) })
+	}
+	switch s := c.w.plan.keys[c.key].shape; {
+	case s >= shapeNumbered || !c.mayWrite() || c.r.chance(0.3):
+		c.begin(nil)
+	case s != shapeString:
+		race(verbHSet, verbHDel)
+	case c.r.chance(0.6):
+		race(verbSet, verbSetXX, verbDel)
+	default:
+		race(verbSet, verbDel, verbSet)
+	}
+}
+
+// begin starts the clients. The first two use the first two replicas.
+func (c *contest) begin(openings []verb) {
+	w, r, replicas := c.w, c.r, c.w.replicasOf(c.key)
+	if w.plan.has(featureHiccups) && (!w.maySplit() || r.chance(0.5)) {
+		n := oneOf(r, replicas[0], replicas[0], oneOf(r, replicas...))
+		n.hiccup = &hiccup{r: r, steps: r.between(1, oneOf(r, 3, 30))}
 	}
 	c.playing = contestants
 	for i := range contestants {
@@ -273,33 +305,36 @@ func (c *contest) round() {
 		if i < 2 {
 			n = replicas[i%len(replicas)]
 		}
-		c.play(n, key, contestCommands)
+		first := c.draw()
+		if openings != nil {
+			first = c.command(openings[i%len(openings)], 0)
+		}
+		c.play(n, first, r.between(1, contestCommands))
 	}
 }
 
-// rift cuts the link between two replicas, which soon take each other for dead.
-func (c *contest) rift(a, b *node) {
-	w, lasts := c.w, 30*c.w.plan.trip()
-	w.totals.Faults[faultRift]++
-	w.cut(lasts, func(from, to *node) bool { return from == a && to == b || from == b && to == a })
-	until := w.now + lasts
-	w.after(c.r.around(w.plan.trip()), a, func() { a.suspect(b, until) })
-	w.after(c.r.around(w.plan.trip()), b, func() { b.suspect(a, until) })
+// play sends so many commands of a client, one after the other.
+func (c *contest) play(n *node, next command, left int) {
+	if left == 0 {
+		c.leave()
+		return
+	}
+	c.w.after(c.r.around(c.w.plan.trip()/3), nil, func() {
+		c.send(n, next, func() { c.play(n, c.draw(), left-1) })
+	})
 }
 
-// play sends a client's remaining commands, one after the other.
-func (c *contest) play(n *node, key, left int) {
+// send calls then after the answer, or at once if the node takes no command.
+func (c *contest) send(n *node, cmd command, then func()) {
 	w := c.w
-	w.after(c.r.around(w.plan.trip()/2), nil, func() {
-		if left == 0 || w.phase != chaos || !n.up || len(n.parts) == 0 || !n.poller.takesClients() {
-			c.leave()
-			return
-		}
-		w.guests++
-		rec := w.invoke(w.plan.clients+w.guests, n, []command{c.draw(key)}, [2]quorum.Choice{atQuorum, atQuorum}, false, w.plan.deadline)
-		rec.transacts = true
-		w.begin(n, rec, &client{w: w, guest: true, told: func(*record) { c.play(n, key, left-1) }})
-	})
+	if w.phase != chaos || !n.up || len(n.parts) == 0 || !n.poller.takesClients() {
+		then()
+		return
+	}
+	w.guests++
+	rec := w.invoke(w.plan.clients+w.guests, n, []command{cmd}, [2]quorum.Choice{atQuorum, atQuorum}, false, w.plan.deadline)
+	rec.transacts = true
+	w.begin(n, rec, &client{w: w, guest: true, told: func(*record) { then() }})
 }
 
 func (c *contest) leave() {
@@ -313,20 +348,29 @@ func (c *contest) leave() {
 	c.rest()
 }
 
-func (c *contest) draw(key int) command {
+func (c *contest) mayWrite() bool {
 	open := 0
-	for _, t := range c.w.keys[key].touched {
+	for _, t := range c.w.keys[c.key].touched {
 		open += int(b2u(t.rec.outcome == unknown && len(t.rec.evaluations) > 0))
 	}
+	return open < maxOpen
+}
+
+func (c *contest) draw() command {
 	var weights [verbs]int
-	for v, form := range &strictCommands[c.w.plan.keys[key].shape] {
-		if open < maxOpen || verb(v).reads() {
+	writes := c.mayWrite()
+	for v, form := range &strictCommands[c.w.plan.keys[c.key].shape] {
+		if writes || verb(v).reads() {
 			weights[v] = form.weight
 		}
 	}
-	cmd := command{key: key, verb: verb(c.r.pick(weights[:]))}
-	if strings.Contains(strictCommands[c.w.plan.keys[key].shape][cmd.verb].text, "M") {
-		cmd.field = fieldName(c.r.IntN(strictMembers))
+	return c.command(verb(c.r.pick(weights[:])), c.r.IntN(strictMembers))
+}
+
+func (c *contest) command(v verb, member int) command {
+	cmd := command{key: c.key, verb: v, form: strictCommands[c.w.plan.keys[c.key].shape][v].text}
+	if strings.Contains(cmd.form, "M") {
+		cmd.field = fieldName(member)
 	}
 	return cmd
 }
