@@ -326,7 +326,7 @@
 //	I76 carry       the readings that an operation reserves move the time by 100 ms at most
 //	I80 fed         each acknowledged write of a covered key is in the feed, unless as many outboxes were lost as its level has copies
 //	I81 phantom     the feed has no event of a refused write, of a discarded evaluation, or of a key that it does not cover
-//	I82 sequence    without faults, each event appears once, and the events of a key have the order of their writes
+//	I82 sequence    without faults, each event appears once, and the events of a key have the order of their writes; on strict keys also beside hiccups
 //	I83 early       without faults, an event is delivered only when a majority has its write
 //	I84 drained     all outboxes end empty, and no node leaves with a record
 //	I85 chain       the field prev of each entry of the feed names the entry before it

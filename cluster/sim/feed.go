@@ -51,7 +51,7 @@ func (p *plan) drawFeed(r rng) {
 func (f *feedPlan) classOf(rec *record) product.EventClass {
 	first := &rec.commands[0]
 	drawn := hashOf(nil, object.Stamp{}, uint64(rec.id))%uint64(f.stride) == 0
-	if rec.client >= 0 && (drawn || first.key == f.setKey || first.verb.sweeps()) {
+	if rec.client >= 0 && (drawn || first.key == f.setKey || first.form != "" || first.verb.sweeps()) {
 		return product.EventGeneric
 	}
 	return product.EventString

@@ -184,8 +184,9 @@ type feedPosition struct {
 }
 
 // checkOrder is I82: without faults, the events of a key are in one stream. Their writes and their stamps ascend strictly, so none is repeated.
+// Hiccups change nothing about that on a strict key.
 func (l *feedLog) checkOrder(last *feedPosition, next feedPosition) {
-	if l.w.plan.profile != ProfileCalm {
+	if p := l.w.plan; p.profile != ProfileCalm && (!p.onlyHiccups || !p.isStrict(next.rec)) {
 		return
 	}
 	*l.w.totals.ofCheck(checkFeedOrder)++

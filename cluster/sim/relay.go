@@ -25,7 +25,7 @@ func (p *plan) drawRelay(r rng) relayPlan {
 		ownPause: oneOf(r, 5*millisecond, 50*millisecond, 300*millisecond, 3*second), sparePause: oneOf(r, 50*millisecond, 250*millisecond),
 		timeout: 200 * millisecond, longRow: oneOf(r, 60, 1<<20),
 	}
-	if p.profile == ProfileCalm { // a slow write is no fault
+	if p.profile == ProfileCalm || p.onlyHiccups { // a slow write is no fault
 		g.limits.PatienceMillis = 30_000
 	}
 	return g
