@@ -90,8 +90,8 @@ func (l *Load) Repeat(name string, pause time.Duration, step func(*Client) ledge
 			began := time.Now()
 			outcome := step(client)
 			l.count(outcome, began)
-			if isErrorReply(outcome) && l.calmSince(began) {
-				l.Failf("a step of %s has ended with %q in a healthy cluster", name, outcome)
+			if isErrorReply(outcome) && l.onlyPausedSince(began) {
+				l.Failf("a step of %s has ended with %q in a cluster that is healthy, except for short pauses", name, outcome)
 			}
 		}
 	})

@@ -1,9 +1,11 @@
 package whole_test
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/internal/test/ledger"
 	"github.com/rondokv/rondo/internal/test/whole"
 )
 
@@ -49,6 +51,39 @@ func (n *nemesis) round() {
 		n.cluster.Check(n.leaver.AwaitExit(leaveLimit))
 	}
 	n.cluster.AwaitHealthy()
+}
+
+// hiccups pauses one node at a time for 30 to 400 ms, while more clients overwrite shared keys. No command may fail.
+func (n *nemesis) hiccups(p *plan) {
+	nodes := n.cluster.Running()
+	shared := n.cluster.StartLoad(nodes, overwriteSharedKeys)
+	shared.Calm()
+	n.load.Disturb(whole.ShortPauses, nodes...)
+	for range 3 {
+		shared.Thin(1)
+		time.Sleep(50 * time.Millisecond)
+		thaw := pick(p, nodes...).Freeze()
+		time.Sleep(p.between(30*time.Millisecond, 400*time.Millisecond))
+		thaw()
+		time.Sleep(50 * time.Millisecond)
+		shared.Thin(100)
+		time.Sleep(time.Second) // no command meets two pauses
+	}
+	shared.Finish()
+}
+
+func overwriteSharedKeys(l *whole.Load) {
+	for me := range 6 {
+		l.Repeat(fmt.Sprint("sharer", me), 20*time.Millisecond, func(c *whole.Client) ledger.Outcome {
+			key := fmt.Sprint("shared:", c.Rand.IntN(3))
+			if c.Rand.IntN(4) == 0 {
+				_, outcome := c.Do("DEL", key)
+				return outcome
+			}
+			_, outcome := c.Do("SET", key, c.Rand.Uint32())
+			return outcome
+		})
+	}
 }
 
 func (n *nemesis) begin(faults []fault) (end func()) {

@@ -104,6 +104,7 @@ func (p *plan) run(c *whole.Cluster) {
 		}
 	}
 	n := &nemesis{plan: p, cluster: c, load: c.StartLoad(nil, p.workloads...)}
+	pauses := &plan{rand: rand.New(rand.NewPCG(p.options.Seed, 3))} // its draws change no other fault
 	for round := 0; ; round++ {
 		n.load.Calm()
 		time.Sleep(calmTime)
@@ -111,6 +112,9 @@ func (p *plan) run(c *whole.Cluster) {
 		c.Eventf("the clients' steps: %s", n.load.TakeFigures())
 		if round == rounds {
 			break
+		}
+		if pauses.oneIn(2) {
+			n.hiccups(pauses)
 		}
 		n.round()
 	}

@@ -15,6 +15,7 @@ type Reach string
 const (
 	Anywhere           Reach = "anywhere"
 	SomeNodes          Reach = "some nodes"
+	ShortPauses        Reach = "short pauses"        // of up to 400 ms, which fail no command
 	BetweenDatacenters Reach = "between datacenters" // only the links of some nodes to another datacenter
 )
 
@@ -46,6 +47,11 @@ func (l *Load) Calm() {
 // calmSince reports whether the cluster has been healthy from a time until now.
 func (l *Load) calmSince(since time.Time) bool {
 	return !l.troubledSince(since, func(trouble) bool { return true })
+}
+
+// onlyPausedSince reports whether short pauses have been the only faults from a time until now.
+func (l *Load) onlyPausedSince(since time.Time) bool {
+	return !l.troubledSince(since, func(t trouble) bool { return t.reach != ShortPauses })
 }
 
 // sparedSince reports whether only other nodes have had faults from a time until now.
