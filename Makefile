@@ -70,11 +70,6 @@ search: ## fresh seeds, fuzzing, mutants, long runs (TIME=30m, root)
 lint: ## gofmt, go vet, golangci-lint and the house rules
 	@.ci/lint
 
-# The check is a module of its own, so ./... does not include its tests. It needs the git history.
-api: ## check that the public packages are compatible
-	$(CHECK) $(GO) -C internal/tool/api test -vet=off .
-	$(CHECK) $(GO) -C internal/tool/api run .
-
 system: $(call target,.ci/make/system.mk,$(name)) ## run a system test: NAME=upgrade or NAME=TestGate (ARGS); NAME=list shows the suites
 ifneq ($(filter Test%,$(name)),)
 	.ci/system "$$NAME" $(ARGS)

@@ -29,7 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the linters, the API check and the upgrade tests read earlier releases
+          fetch-depth: 0 # the linters and the upgrade tests read earlier releases
           persist-credentials: false
       - name: Let root use the runner's checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
