@@ -24,8 +24,10 @@ const (
 	firstHold, longestHold, relapseWithin = 250 * dynamo.Millisecond, 8000 * dynamo.Millisecond, 2000 * dynamo.Millisecond
 	// delayedFor is how long Prompt stays false.
 	delayedFor = 10_000 * dynamo.Millisecond
-	// peakLasts is the time in which a delay is forgotten.
-	peakLasts = 1000 * dynamo.Millisecond
+	// The node's own lag is forgotten in lagLasts, and the silences of a peer in gapsLast. A jittery link is slow only now and then.
+	lagLasts, gapsLast = 1000 * dynamo.Millisecond, 10_000 * dynamo.Millisecond
+	// idleAfter is how long after its last reply a peer's delays still say something about the network.
+	idleAfter = 1000 * dynamo.Millisecond
 )
 
 // Options connect a Detector to its node. No function may block.
@@ -76,7 +78,7 @@ type peer struct {
 	answeredAt dynamo.Time // the latest tick that has seen a reply
 	since      dynamo.Time // the start of the present silence; 0: it owes nothing
 	probedAt   dynamo.Time // 0: no probe is open
-	gaps       peak        // of the silences that have ended in time
+	gaps       peak        // of the silences that have ended
 	overdue    bool
 	hold       dynamo.Time
 	lateUntil  dynamo.Time
@@ -84,7 +86,7 @@ type peer struct {
 
 // New returns a detector that knows no peer.
 func New(o Options) *Detector {
-	d := &Detector{o: o}
+	d := &Detector{o: o, lag: peak{lasts: lagLasts}}
 	d.peers.Store(&map[object.NodeID]*peer{})
 	return d
 }
@@ -102,7 +104,7 @@ func (d *Detector) peerLocked(id object.NodeID) *peer {
 	peers := *d.peers.Load()
 	if peers[id] == nil {
 		peers = maps.Clone(peers)
-		peers[id] = &peer{id: id}
+		peers[id] = &peer{id: id, gaps: peak{lasts: gapsLast}}
 		d.all = append(d.all, peers[id])
 		d.peers.Store(&peers)
 	}
@@ -232,10 +234,10 @@ func (d *Detector) publish(late []verdict) {
 // observe takes in what has happened on the link to a peer since the last tick.
 func (d *Detector) observe(p *peer, now dynamo.Time) {
 	if replies := p.replies.Load(); replies != p.seen {
-		switch {
-		case p.overdue:
+		if p.overdue {
 			p.overdue, p.lateUntil = false, now+p.hold
-		case p.since != 0 && now-p.since > leastLimit/tolerance:
+		}
+		if p.since != 0 && now-p.since > leastLimit/tolerance {
 			p.gaps.add(d.silence(p, now), now)
 		}
 		if p.probedAt != 0 {
@@ -276,7 +278,7 @@ func (d *Detector) isOverdue(p *peer, now dynamo.Time) bool {
 func (d *Detector) usualDelay(suspect *peer, now dynamo.Time) dynamo.Time {
 	var delays []dynamo.Time
 	for _, p := range d.all {
-		if p != suspect && !p.overdue && (p.since != 0 || now-p.answeredAt < peakLasts) {
+		if p != suspect && !p.overdue && (p.since != 0 || now-p.answeredAt < idleAfter) {
 			delays = append(delays, max(p.gaps.read(now), d.silence(p, now)))
 		}
 	}
@@ -327,14 +329,14 @@ func (p *peer) strike(now dynamo.Time) {
 }
 
 // peak is the longest of some recent delays. It rises at once and fades.
-type peak struct{ delay, at dynamo.Time }
+type peak struct{ delay, at, lasts dynamo.Time }
 
 func (p *peak) add(delay, now dynamo.Time) {
 	if delay >= p.read(now) {
-		*p = peak{delay, now}
+		p.delay, p.at = delay, now
 	}
 }
 
 func (p *peak) read(now dynamo.Time) dynamo.Time {
-	return dynamo.Time(float64(p.delay) * float64(max(peakLasts-(now-p.at), 0)) / float64(peakLasts))
+	return dynamo.Time(float64(p.delay) * float64(max(p.lasts-(now-p.at), 0)) / float64(p.lasts))
 }

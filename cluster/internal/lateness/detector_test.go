@@ -133,7 +133,7 @@ func TestRequestsWithoutRepliesLetTheTickerRest(t *testing.T) {
 	w.request(2)
 	w.pass(2 * longestUnprobed)
 	w.needs = 0
-	if w.pass(2 * peakLasts); w.needs != 0 || w.probes != 2 || w.Verdicts() != 0 {
+	if w.pass(2 * gapsLast); w.needs != 0 || w.probes != 2 || w.Verdicts() != 0 {
 		t.Errorf("%d more ticks were needed, after %d probes and %d verdicts", w.needs, w.probes, w.Verdicts())
 	}
 	w.frozen[1] = true
