@@ -131,7 +131,7 @@ func (in *Inbox) Progress(from object.NodeID) (sum uint64) {
 // keepReceipts comes before the rows, which may wait behind a large step or be refused: the primary has stored them in any case.
 func (in *Inbox) keepReceipts(ms []wire.Message) {
 	for _, m := range ms {
-		if w, ok := m.(*wire.Write); ok && (w.Receipt != nil || w.Commit != nil) {
+		if w, ok := m.(*wire.Write); ok && w.ProvesReceipts() {
 			in.keepReceipt(w)
 		}
 	}

@@ -58,6 +58,9 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 		dp.UsesHome()
 	}
 	first := dp.choose(r)
+	if reads.Blind && r.From.Node == 0 && dp.Place.NeedsPermission(r) && (first != 0 || !dp.OffersWrites()) {
+		r.Reroute(route.Locked)
+	}
 	relayed := dp.forwarder.relays(now, r, first)
 	if relayed {
 		return
@@ -125,19 +128,29 @@ func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSe
 		dp.ops.Refuse(r, pm.refusal)
 	case dp.forwarder.lacksKeys(r, reads):
 		dp.forwarder.refuseHere(now, r, object.ErrUnreachable)
-	case reads.Flush == 0 && pm.mayGoAround():
-		if !pm.Asking() {
-			pm.beginAsking(now)
-		}
-		r.Reroute(route.Locked)
-		dp.txns.need().EnqueueFenced(now, r, reads)
+	case pm.MayGoAround():
+		pm.ask(now)
+		dp.runFenced(now, r, reads)
 	default:
 		op := dp.ops.Create(r)
 		op.Phase = inflight.AwaitingPermission
 		dp.ops.List(op)
-		if !pm.Asking() && len(pm.missing) > 0 {
-			pm.beginAsking(now)
-		}
+		pm.ask(now)
+	}
+}
+
+// runFenced starts a write that does not wait for a missing permission. A flush cannot be a transaction, so it only waits for the fence.
+func (dp *dispatcher) runFenced(now Time, r *request.Call, reads *object.ReadSet) {
+	if reads.Flush != 0 && dp.txns.FenceStands() {
+		plain{dp}.write(now, r, reads, local.FromData)
+		return
+	}
+	if reads.Flush == 0 {
+		r.Reroute(route.Locked)
+	}
+	relayed := dp.forwarder.relays(now, r, dp.Place.Self)
+	if !relayed {
+		dp.txns.need().EnqueueFenced(now, r, reads)
 	}
 }
 

@@ -17,9 +17,9 @@ type fastForward struct {
 	sent            wire.Forward
 }
 
-func beginForward(f *FastPath, p *Partition, now Time, r *request.Call) bool {
+func beginForward(f *FastPath, p *Partition, now Time, r *request.Call, reads *object.ReadSet) bool {
 	en := &p.en
-	if r.StaysHere() || !isFit(en, en.Place.IDs[0]) {
+	if r.StaysHere() || !isFit(en, en.Place.IDs[0]) || reads.Blind && !en.OffersWrites() {
 		return false
 	}
 	fw := f.forwards.take()

@@ -45,7 +45,8 @@ type calmness uint8
 const (
 	unjudged  calmness = iota
 	notCalm            // every input needs a step
-	calm               // the partition has no transaction, move, hint or other operation
+	readable           // the partition has no transaction, move, hint or other operation
+	calm               // it is readable, and its register has no fence and no other leader than the first replica
 	permitted          // it is calm, and this node has the permission to write
 )
 
@@ -60,8 +61,10 @@ func judge(p *Partition) (calmness, object.HLC) {
 		return notCalm, 0
 	case !p.hints.Empty(), len(en.OutOfSync.Nodes) > 0, en.Out.Order != nil, en.Out.Removals != nil:
 		return notCalm, 0
-	case pm.Asking(), pm.Defers(), pm.owesNotice():
+	case pm.Asking(), pm.Defers():
 		return notCalm, 0
+	case !p.voter.Follows(en.Place.IDs[0]), p.voter.Fenced():
+		return readable, floor
 	case !pm.Undisputed():
 		return calm, floor
 	}
@@ -76,7 +79,7 @@ func (l *fastList) admits(p *Partition) bool {
 		state, floor := judge(p)
 		invariants.Assert(state == l.state && floor == l.floor, "dynamo: a partition has changed without a step")
 	}
-	return l.state >= calm && int(l.count) < min(maxFastOps, p.en.Opts.Limits.InFlight)
+	return l.state >= readable && int(l.count) < min(maxFastOps, p.en.Opts.Limits.InFlight)
 }
 
 func (l *fastList) add(e *fastEntry) {

@@ -69,7 +69,7 @@ func (f *FastPath) Begin(p *Partition, now Time, req *Request) bool {
 	case !r.Write:
 		return beginRead(f, p, now, r, &reads)
 	case p.en.Place.Self != 0:
-		return beginForward(f, p, now, r)
+		return beginForward(f, p, now, r, &reads)
 	case !mayOverwrite(p, &reads), !leadsWrites(p):
 		return false
 	}

@@ -77,21 +77,38 @@ func serveWrite(f *FastPath, p *Partition, from object.NodeID, m *wire.Write) bo
 	if m.Reason != wire.ReasonClient || m.For != 0 || len(m.Rows) != 1 || en.OutdatedRows(m.HLC) || m.HLC <= p.fast.floor {
 		return false
 	}
+	if p.fast.state < calm || m.Born != 0 && (from != en.Place.IDs[0] || en.Receipts.Searched(m.Born)) {
+		return false
+	}
 	if row := &m.Rows[0]; row.Database || len(row.Sub) > 0 || len(row.Bytes) > maxFastBytes {
 		return false
 	}
-	former := f.lend(p)
-	stored := mergeRow(f, en, m) && f.store(p) == nil
-	f.theirs.Row = object.KeyRow{}
-	f.step.Local.Release()
-	f.takeBack(p, former)
+	stored := f.storeRow(p, m, nil)
 	if !stored {
 		return false
+	}
+	if m.Born != 0 {
+		en.KeepReceipt(m)
 	}
 	r := f.replies.take()
 	r.toWrite.Header, r.toWrite.Attempt = en.Out.Reply(&m.Header), m.Attempt
 	r.send(f, p, Envelope{To: from, Message: &r.toWrite})
 	return true
+}
+
+// storeRow merges the only row of a write into this node's own, and stores the result. op is the write's operation, if it is this node's.
+func (f *FastPath) storeRow(p *Partition, m *wire.Write, op Op) (stored bool) {
+	former := f.lend(p)
+	if mergeRow(f, &p.en, m) {
+		if op != nil {
+			p.en.Out.Stored(op)
+		}
+		stored = f.store(p) == nil
+	}
+	f.theirs.Row = object.KeyRow{}
+	f.step.Local.Release()
+	f.takeBack(p, former)
+	return stored
 }
 
 // mergeRow puts the merged row into the batch. If it returns false, the batch is empty.

@@ -1,23 +1,23 @@
 package dynamo
 
 import (
-	"errors"
 	"math/bits"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
 )
 
-// fastWrite is a blind write that its primary has stored and sent. It ends when it is answered, and all replicas have acked.
+// fastWrite is a tentative write that its primary has offered. The primary stores it at the first ack. It ends when it is answered, and all
+// replicas have acked.
 type fastWrite struct {
 	fastEntry
 	acks inflight.NodeSet // of the peers
@@ -32,17 +32,16 @@ type fastWrite struct {
 	sent    wire.Write
 	row     [1]wire.Row
 	receipt wire.Receipt
-	changes []object.Change // for a restamp
-	change  [1]object.Change
 	answer  wire.ForwardReply
-	bytes   []byte // of the stored row
+	bytes   []byte // of the row
 
 	receiptRoom, answerRoom [8]byte // the usual reply is OK or a small number
 }
 
 // serveForward runs a peer's write.
 func serveForward(f *FastPath, p *Partition, now Time, from object.NodeID, m *wire.Forward) bool {
-	plain := m.Write && quorum.Level(m.WriteLevel) == quorum.Quorum && m.Sloppy == 0 && m.Try == wire.Try{}
+	plain := m.Write && quorum.Level(m.WriteLevel) == quorum.Quorum && m.Sloppy == 0 && m.Try.Number == 0
+	plain = plain && (m.Origin.Node == 0 || m.Try.Born != 0 && !p.en.Receipts.Searched(m.Try.Born))
 	if !plain || len(m.Body) > maxFastBytes || p.en.Host.Now() > m.Limit || !leadsWrites(p) || p.en.Opts.GuessesTime() {
 		return false
 	}
@@ -65,8 +64,7 @@ func mayOverwrite(p *Partition, reads *object.ReadSet) bool {
 		return false
 	}
 	for e := p.fast.first; e != nil; e = e.next {
-		// The earlier write must learn that it is overtaken: see coord/restamp.go.
-		if w, ok := e.op.(*fastWrite); ok && w.op != nil && local.SameRef(w.row[0].Ref, reads.Keys[0]) {
+		if w, ok := e.op.(*fastWrite); ok && w.acks == 0 && local.SameRef(w.row[0].Ref, reads.Keys[0]) {
 			return false
 		}
 	}
@@ -75,87 +73,58 @@ func mayOverwrite(p *Partition, reads *object.ReadSet) bool {
 
 // leadsWrites reports whether this node is the undisputed primary, and would send a write to all replicas at once.
 func leadsWrites(p *Partition) bool {
-	return p.en.Place.Self == 0 && p.fast.state == permitted && !p.en.Out.Embargoed() && allFit(&p.en)
+	return p.en.Place.Self == 0 && p.fast.state == permitted && p.en.OffersWrites() && !p.en.Out.Embargoed() && allFit(&p.en)
 }
 
-// begin evaluates, stores and sends the write. It returns false if nothing was stored.
+// begin evaluates and offers the write. It returns false if nothing was sent.
 func (w *fastWrite) begin(f *FastPath, p *Partition, now Time, reads *object.ReadSet) bool {
 	r := request.CallOf(&f.request)
 	r.NeedMemory()
-	r.Op, r.Write, r.WriteLevel, r.From.Origin, r.Taken.Path = w.op, true, fastLevel(), wire.Origin{}, route.Quorum
+	r.Op, r.Write, r.WriteLevel, r.Taken.Path = w.op, true, fastLevel(), route.Quorum
+	var try request.Try
 	if m := w.forward; m != nil {
-		r.Slot, r.From.Origin, r.From.Limit = m.Slot, m.Origin, m.Limit
+		r.Slot = m.Slot
+		try = request.Try{Origin: m.Origin, Try: m.Try}
 	} else {
 		r.Slot = w.req.Slot
 	}
 	former := f.lend(p)
-	var err error
 	evaluated := w.evaluate(&p.en, r, reads)
-	if evaluated {
-		err = f.store(p)
-	}
-	if err != nil {
-		p.en.Opts.Outbox.Abandoned(w.sent.Record)
-	}
 	f.takeBack(p, former)
 	r.Release(local.MaxWorkspaceScratch)
 	r.Op, r.Pages = nil, nil
-	switch {
-	case evaluated && err == nil:
-		w.send(f, p, now)
-	case !errors.Is(err, object.ErrMayBeStored):
+	if !evaluated {
 		w.recycle(f)
 		return false
-	default:
-		w.fail(f, p, err)
 	}
+	w.offer(f, p, now, try)
 	return true
 }
 
-// fail answers a write that a failing store may have taken. No step may run it again.
-func (w *fastWrite) fail(f *FastPath, p *Partition, err error) {
-	p.permission.storeRefused(&request.StoreError{Err: err})
-	ops := &p.dispatch.ops
-	if w.req != nil {
-		f.finish(w.req, ops.StoreFailure(w.req, err))
-		return
-	}
-	r := forwardedCall(w.from, w.forward, w.op)
-	r.Err = ops.StoreFailure(r, err)
-	f.Driver.Send(ops.ForwardReply(r))
-}
-
-// evaluate puts the new row into the batch and into the message. If it returns false, the batch is empty.
+// evaluate puts the new row into the message.
 func (w *fastWrite) evaluate(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
-	k, ref := loadRow(en, &r.Exec, &r.Steps, r.Slot, reads), reads.Keys[0]
+	k := loadRow(en, &r.Exec, &r.Steps, r.Slot, reads)
 	if k == nil {
 		return false
 	}
 	stamp, err := eval.Run(r, en, reads)
-	mutation := &r.Exec.Mutation
-	if err != nil || stamp.Node == 0 || r.PastLimit(stamp) || mutation.Applied || !k.Dirty() || !isSmall(en, k) || k.Row.Value.Unloaded != 0 {
+	if err != nil || stamp.Node == 0 || r.Exec.Mutation.Applied || !k.Dirty() || !isSmall(en, k) || k.Row.Value.Unloaded != 0 {
 		return false
 	}
-	en.Out.Stored(r.Op)
 	m := &w.sent
-	m.Slot, m.Reason, m.Stamp, m.Last, m.Record = r.Slot, wire.ReasonClient, stamp, stamp.HLC, r.Exec.Record
-	en.Opts.Outbox.Replicating(m.Record)
-	c := local.Change{Slot: r.Slot, Refs: reads.Keys, Keys: r.Exec.View.Keys, Write: rows.Write{Scratch: &r.Steps}}
-	w.bytes, _ = en.StoreChange(&c, m, w.bytes, func(_ int, stored []byte) { m.Rows = local.AppendKeyRow(w.row[:0], ref, k, stored) })
-	m.Tell, m.Guarded, m.Frees = true, true, !r.Exec.AddsData()
-	w.changes = append(w.change[:0], mutation.Changes...)
+	m.Slot, m.Stamp, m.Last = r.Slot, stamp, stamp.HLC
+	m.Record, m.Frees = r.Exec.Record, !r.Exec.AddsData()
+	w.bytes = k.Row.AppendWireRow(slices.Grow(w.bytes, k.Row.EncodedLen()))
+	m.Rows = local.AppendKeyRow(w.row[:0], reads.Keys[0], k, w.bytes)
 	return true
 }
 
-func (w *fastWrite) send(f *FastPath, p *Partition, now Time) {
+func (w *fastWrite) offer(f *FastPath, p *Partition, now Time, try request.Try) {
 	en, m := &p.en, &w.sent
-	w.fastEntry = fastEntry{op: w, id: en.Out.NextID(), batch: en.Out.Applied, due: timing.GroupStart(w.deadline)}
+	w.fastEntry = fastEntry{op: w, id: en.Out.NextID(), due: timing.GroupStart(w.deadline)}
 	m.Header = en.Out.Header(w.id, timing.Budget(w.deadline-now))
-	if w.forward != nil && w.forward.Origin.Node != 0 {
-		w.receipt = wire.Receipt{Origin: w.forward.Origin, Reply: NeedsOf(w.op).Forward.AppendReply(w.receiptRoom[:0])}
-		m.Receipt = &w.receipt
-	}
-	en.NoteOwnWrite(m)
+	w.receipt.Reply = w.receiptRoom[:0]
+	coord.MakeTentative(m, en, try, &w.receipt, w.op)
 	p.dispatch.begun++
 	p.fast.add(&w.fastEntry)
 	for _, id := range en.Place.IDs[1:] {
@@ -163,11 +132,21 @@ func (w *fastWrite) send(f *FastPath, p *Partition, now Time) {
 	}
 }
 
-// receive counts an ack.
+// receive counts an ack. A write that this node fails to store needs a step, which tries again.
 func (w *fastWrite) receive(f *FastPath, p *Partition, from object.NodeID) bool {
-	i := slices.Index(p.en.Place.IDs, from)
+	en := &p.en
+	i := slices.Index(en.Place.IDs, from)
 	if i <= 0 {
 		return false
+	}
+	if w.acks == 0 {
+		en.Opts.Outbox.Replicating(w.sent.Record)
+		stored := f.storeRow(p, &w.sent, w.op)
+		if !stored {
+			return false
+		}
+		w.batch = en.Out.Applied
+		en.KeepReceipt(&w.sent)
 	}
 	w.acks |= 1 << i
 	w.advance(f, p)
@@ -178,7 +157,7 @@ func (w *fastWrite) receive(f *FastPath, p *Partition, from object.NodeID) bool 
 func (w *fastWrite) advance(f *FastPath, p *Partition) {
 	replicas, peers := p.en.Place.Lead, bits.OnesCount64(uint64(w.acks))
 	holders := peers
-	if w.durable(p) {
+	if w.acks != 0 && w.durable(p) {
 		holders++
 	}
 	if w.op != nil && holders >= quorum.Majority(replicas) {
@@ -218,10 +197,8 @@ func (w *fastWrite) promote(p *Partition) {
 	dp, m := &p.dispatch, &w.sent
 	op := dp.ops.CreateAs(w.id, m.Slot, w.deadline)
 	op.Role, op.Phase, op.Write, op.Blind = plain{dp}, inflight.Lingering, true, true
-	op.Replicate.Stamp, op.Restamp.First, op.Replicate.Ticks = m.Stamp, m.Stamp, 1
-	op.Replicate.Sent, op.Replicate.Covered = m, w.acks|1<<op.Self
+	op.Replicate.Stamp, op.Replicate.Ticks = m.Stamp, 1
 	startTally(op, w.acks)
-	w.countOwn(p, op)
 	if w.op != nil {
 		r := w.req
 		if r == nil {
@@ -230,8 +207,13 @@ func (w *fastWrite) promote(p *Partition) {
 		op.Req, op.Phase, op.Reads = r, inflight.Awaiting, r.Reads()
 		r.EnsureRoute(dp.Cluster(), &op.Reads)
 		r.NeedMemory()
-		r.Exec.Restore(w.changes)
-		dp.ops.Blind = append(dp.ops.Blind, op)
+	}
+	if w.acks == 0 {
+		dp.coord.BeginOffer(op, m, (1<<op.Replicas-1)&^(1<<op.Self))
+	} else {
+		op.Tentative.Try, op.Forward.Ring = coord.TryOf(m), p.en.Place.Ring
+		op.Replicate.Sent, op.Replicate.Covered = coord.Decided(m), w.acks|1<<op.Self
+		w.countOwn(p, op)
 	}
 	dp.ops.List(op)
 }

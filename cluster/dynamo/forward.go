@@ -257,7 +257,7 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 		m.Origin, m.Try = r.From.Origin, r.From.Try
 	case r.Repeat != nil:
 		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
-	case r.InRegister() && en.Repeatable():
+	case (r.InRegister() || isBlindAtMajority(r, en)) && en.Repeatable():
 		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/Millisecond)
 	case o != nil && o.WantsReceipt() && getsShortLimit(r, en):
 		m.Origin, ms = own, min(ms/2, int64(shortLimit/Millisecond))
@@ -269,6 +269,11 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 		m.Limit = min(m.Limit, r.From.Limit)
 	}
 	return Time(ms) * Millisecond
+}
+
+// isBlindAtMajority reports whether a plain write will run as a tentative write or as a transaction.
+func isBlindAtMajority(r *request.Call, en *local.Env) bool {
+	return en.Opts.UpgradeFinished() && en.Place.NeedsPermission(r) && r.Op.Reads().Blind
 }
 
 // shortLimit is the time to get a stamp for a small write, while forwards arrive promptly. Its recovery can then begin that early.
@@ -284,7 +289,7 @@ func getsShortLimit(r *request.Call, en *local.Env) bool {
 
 func (fw *forwarder) hadShortLimit(op *inflight.Op) bool {
 	f := &op.Forward
-	return fw.Opts.Forwards != nil && f.Origin.Node != 0 && !op.Req.InRegister() && f.LimitAt-f.SentAt <= shortLimit
+	return fw.Opts.Forwards != nil && f.Origin.Node != 0 && !f.Repeatable && !op.Req.InRegister() && f.LimitAt-f.SentAt <= shortLimit
 }
 
 // relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.

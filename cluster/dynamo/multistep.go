@@ -60,12 +60,8 @@ func (rp *replica) takesSteps(m *wire.MultiStep) bool {
 	return !rp.voter.IsLost() && !rp.Lost.Any() && !rp.transfers.AwaitsCopy()
 }
 
-// hasLent does a SlotCompare. It needs no guard, since Prepare, Check or Commit confirms the primary's ballot. A primary that this node has
-// bypassed must send a Read, to be notified.
+// hasLent does a SlotCompare. It needs no guard, since Prepare, Check or Commit confirms the primary's ballot.
 func (rp *replica) hasLent(s *wire.SlotStep) bool {
-	if rp.permission.owesNotice() {
-		return false
-	}
 	reads := object.ReadSet{Keys: make([]object.KeyRef, len(s.Keys)), Elements: request.WithCounts(nil, len(s.Keys)), KeepsStrings: true}
 	for i := range s.Keys {
 		reads.Keys[i] = s.Keys[i].Ref

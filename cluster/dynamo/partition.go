@@ -97,7 +97,7 @@ func (p *Partition) connect() {
 
 // replica returns the role that answers coordinators. It has no state, so an idle partition does not keep it.
 func (p *Partition) replica() *replica {
-	return &replica{Env: &p.en, permission: &p.permission, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
+	return &replica{Env: &p.en, ops: &p.dispatch.ops, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
 }
 
 // DatabaseTombstone returns the tombstone of a database, as stored.
@@ -186,11 +186,15 @@ func (p *Partition) PrefetchFor(m wire.Message) {
 	prefetch.At(&p.fast, 2*prefetch.Line)
 }
 
-// OldestEntry returns the stamp of the oldest transaction in the register, except those that only wait to be dropped; 0 if there is none.
+// OldestEntry returns the stamp of the oldest tentative write, or transaction in the register; 0 if there is none. Entries that only wait
+// to be dropped do not count.
 func (p *Partition) OldestEntry() object.HLC {
 	stamps, _ := p.OpenEntries(0)
 	for _, e := range p.dispatch.txns.Proposals() {
 		stamps = append(stamps, e.Stamp)
+	}
+	for _, op := range p.dispatch.ops.Offered {
+		stamps = append(stamps, op.Replicate.Stamp)
 	}
 	if len(stamps) == 0 {
 		return 0

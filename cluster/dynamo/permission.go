@@ -15,18 +15,17 @@ import (
 )
 
 // The primary of a partition is its first live and healthy owner, and nodes can disagree on that. So a node runs writes of QUORUM
-// and above only with the permission of every other owner that can be reached. It asks the owners whose permission it lacks:
+// and above only with the permission of every other owner, or behind a fence. It asks the owners whose permission it lacks:
 //
 //	b takes a for dead, a is not     b asks a: a finishes the writes under way, begins no others and gives permission; b goes on
 //	a is back, b takes it for dead   a asks b: "I am the primary". a forwards its operations to b
 //	a is back, b knows it            a asks b: b finishes the writes under way and gives permission; a goes on
 //	b has hints for a yet            a asks b: "I am the primary", until they are delivered
-//	a is dead                        it cannot be asked: b goes on at once
-//	a's answers are overdue          b asks a, and meanwhile runs its writes as transactions behind a fence: see txn/fence.go
+//	a is dead, or overdue            b runs its writes as transactions behind a fence: see txn/fence.go
 //
 // This is the mutual exclusion of Ricart and Agrawala (1981). A permission lasts until the node that gave it asks for one in
 // turn (Carvalho and Roucairol, 1983). When two nodes ask each other, the one that is earlier on the preference list goes
-// first. There is no majority and no lease: two nodes that cannot reach each other both run writes.
+// first. No permission is ever taken without an answer, so at most one node has all permissions.
 //
 // A former owner finishes the writes that it has stored, so its permission is needed as long as it is a member. Otherwise:
 //
@@ -34,8 +33,8 @@ import (
 //	reading    d is the primary. It gets no write, so it asks nobody
 //	stable     d runs an INCR on the old value. Then it acks the rows of a: both clients get the same answer
 
-// AskPermission is the question for a permission, as wire.Ask.What: flags u8 -> verdict u8. Flag 1 says that the asker has bypassed
-// the other node: it could not reach it, and runs writes without its permission. Verdict 1 gives permission. Verdict 2 says
+// AskPermission is the question for a permission, as wire.Ask.What: flags u8 -> verdict u8. Only release 0.8 sends flag 1:
+// it could not reach the other node, and runs writes without its permission. Verdict 1 gives permission. Verdict 2 says
 // that the other node is the primary.
 const AskPermission = 6
 
@@ -83,6 +82,8 @@ type permission struct {
 type missing struct {
 	node     object.NodeID
 	question uint64 // the number of the open question; 0: it was not asked
+	// unreachable says that no write waits for the answer: the node had no link, or has not answered in time.
+	unreachable bool
 }
 
 // contest is the state of a permission that several owners want.
@@ -91,13 +92,12 @@ type contest struct {
 
 	// While questions are open:
 	since Time // when the first was sent
-	again Time // when they are repeated: a connection may have broken
+	again Time // when they are repeated: a connection may have broken. It also paces AskAgain
 	until Time // when they are given up; 0: none is open
 
-	bypassed      []object.NodeID // the owners that could not be asked and have not been told yet
-	timesBypassed uint64          // how often another owner may have run writes without this node's permission
-	losses        uint64          // how often this node has lost a permission
-	deferred      []deferred      // the owners that get permission once this node's writes have ended
+	timesBypassed uint64     // how often another owner may have run writes without this node's permission
+	losses        uint64     // how often this node has lost a permission
+	deferred      []deferred // the owners that get permission once this node's writes have ended
 
 	primary      object.NodeID // the owner that refused permission, since it is the primary
 	primaryUntil Time          // until when operations are forwarded to it
@@ -128,16 +128,29 @@ func (pm *permission) Asking() bool { return pm.contest != nil && pm.until != 0 
 // Lacks reports whether a permission is missing.
 func (pm *permission) Lacks() bool { return len(pm.missing) > 0 }
 
-// Interrupt makes running transactions gather again, and ends their locks over several slots.
-func (pm *permission) Interrupt() {
-	pm.contested().timesBypassed++
-	pm.losses++
+// LacksFrom reports whether the permission of an owner is missing.
+func (pm *permission) LacksFrom(id object.NodeID) bool { return pm.find(id) != nil }
+
+func (pm *permission) find(id object.NodeID) *missing {
+	if i := slices.IndexFunc(pm.missing, func(m missing) bool { return m.node == id }); i >= 0 {
+		return &pm.missing[i]
+	}
+	return nil
 }
 
-// mayGoAround reports whether writes should not wait for the missing permissions, because all their owners are overdue.
-func (pm *permission) mayGoAround() bool {
-	answers := func(m missing) bool { return !pm.Overdue(m.node) }
-	return pm.Lacks() && !pm.Defers() && !slices.ContainsFunc(pm.missing, answers) && pm.PromptMajority() && pm.Opts.AllHave(wire.FeatureLevel8)
+// awaitsSome reports whether an owner whose permission is missing can be reached.
+func (pm *permission) awaitsSome() bool {
+	return slices.ContainsFunc(pm.missing, func(m missing) bool { return !m.unreachable })
+}
+
+// MayGoAround reports whether writes should not wait for the missing permissions, because all their owners are unreachable or overdue.
+// Writes wait for an overdue owner if the other owners are no majority.
+func (pm *permission) MayGoAround() bool {
+	answers := func(m missing) bool { return !m.unreachable && !pm.Overdue(m.node) }
+	if !pm.Lacks() || pm.Defers() || slices.ContainsFunc(pm.missing, answers) {
+		return false
+	}
+	return !pm.awaitsSome() || pm.PromptMajority()
 }
 
 // Defers reports whether other owners wait for this node's permission.
@@ -145,7 +158,7 @@ func (pm *permission) Defers() bool { return pm.contest != nil && len(pm.deferre
 
 // silent reports whether an owner has not answered a question yet.
 func (pm *permission) silent(id object.NodeID) bool {
-	return pm.Asking() && slices.ContainsFunc(pm.missing, func(m missing) bool { return m.node == id })
+	return pm.Asking() && pm.LacksFrom(id)
 }
 
 // Bypasses returns contest.timesBypassed.
@@ -190,8 +203,8 @@ func (pm *permission) losePermission(of object.NodeID) {
 	if pm.contest != nil {
 		pm.losses++
 	}
-	if i := slices.IndexFunc(pm.missing, func(m missing) bool { return m.node == of }); i >= 0 {
-		pm.missing[i].question = 0
+	if m := pm.find(of); m != nil {
+		*m = missing{node: of}
 	} else if of != pm.Opts.ID {
 		pm.missing = append(pm.missing, missing{node: of})
 	}
@@ -216,9 +229,29 @@ func (pm *permission) ringChanged(before *local.Placement) {
 	switch {
 	case pm.Place.Since > before.Ring.Epoch():
 		pm.until = 0 // the operations that wait for the open questions begin again
-	case pm.Asking() && len(pm.missing) == 0:
-		pm.take()
+	case pm.Asking() && !pm.awaitsSome():
+		pm.stopAsking()
 	}
+}
+
+// ask makes sure that every reachable owner whose permission is missing has an open question.
+func (pm *permission) ask(now Time) {
+	switch {
+	case !pm.awaitsSome():
+		pm.AskAgain(now)
+	case !pm.Asking():
+		pm.beginAsking(now)
+	case slices.ContainsFunc(pm.missing, func(m missing) bool { return m.question == 0 }):
+		pm.askPermissions(now)
+	}
+}
+
+// AskAgain repeats the questions that were given up, if one of their owners seems to be alive.
+func (pm *permission) AskAgain(now Time) {
+	if pm.contest == nil || pm.Asking() || now < pm.again || !slices.ContainsFunc(pm.missing, func(m missing) bool { return m.unreachable && pm.Host.Alive(m.node) }) {
+		return
+	}
+	pm.askPermissions(now)
 }
 
 // beginAsking opens the questions for the missing permissions.
@@ -231,22 +264,17 @@ func (pm *permission) beginAsking(now Time) {
 // askPermissions asks every owner whose permission is missing.
 func (pm *permission) askPermissions(now Time) {
 	pm.again = now + timing.RepeatPause(askAgainAfter, now-pm.since)
-	pm.Agenda.Wake(min(pm.again, pm.until))
-	budget := uint32(max(1, (pm.until-now)/Millisecond))
+	pm.wake()
+	budget := timing.Budget(max(pm.until, pm.again) - now)
 	for i := range pm.missing {
 		m := &pm.missing[i]
 		if m.question == 0 {
 			pm.questions++
 			m.question = pm.questions
 		}
-		pm.send(m.node, m.question, 0, budget)
+		id := pm.Place.AskID(m.question & (local.RoundIDs - 1))
+		pm.Out.Send(m.node, &wire.Ask{Header: pm.Out.Header(id, budget), What: AskPermission, Body: []byte{0}})
 	}
-}
-
-// send sends a question. Number 0 asks nothing: it only brings the flags.
-func (pm *permission) send(to object.NodeID, question uint64, flags byte, budget uint32) {
-	id := pm.Place.AskID(question & (local.RoundIDs - 1))
-	pm.Out.Send(to, &wire.Ask{Header: pm.Out.Header(id, budget), What: AskPermission, Body: []byte{flags}})
 }
 
 // wake sets the timer for the open questions.
@@ -256,7 +284,7 @@ func (pm *permission) wake() {
 	}
 }
 
-// tick repeats questions that are not answered, and in the end bypasses the owners that do not answer.
+// tick repeats questions that are not answered, and in the end stops waiting for the owners that do not answer.
 func (pm *permission) tick(now Time) {
 	switch {
 	case !pm.Asking():
@@ -267,10 +295,10 @@ func (pm *permission) tick(now Time) {
 		}
 		pm.wake()
 	case pm.until <= now:
-		for _, m := range pm.missing {
-			pm.bypass(m.node)
+		for i := range pm.missing {
+			pm.missing[i].unreachable = true
 		}
-		pm.take()
+		pm.stopAsking()
 	case pm.again <= now:
 		pm.askPermissions(now)
 	}
@@ -279,8 +307,6 @@ func (pm *permission) tick(now Time) {
 // receive answers an owner that asks for permission, or that has bypassed this node.
 func (pm *permission) receive(now Time, from object.NodeID, m *wire.Ask) {
 	pm.contested()
-	// It does not run writes, or it would not ask.
-	pm.bypassed = slices.DeleteFunc(pm.bypassed, func(id object.NodeID) bool { return id == from })
 	switch {
 	case len(m.Body) > 0 && m.Body[0]&permissionBypassed != 0:
 		pm.timesBypassed++ // what this node has gathered may be older than what the other has written
@@ -328,7 +354,7 @@ func (pm *permission) answer(to object.NodeID, h *wire.Header, verdict byte) {
 	pm.Out.Send(to, &wire.Answer{Header: pm.Out.Reply(h), Body: []byte{verdict}})
 }
 
-// receiveAnswer takes the answer of an owner that was asked, or that was told that it is bypassed.
+// receiveAnswer takes the answer of an owner that was asked.
 func (pm *permission) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
 	if pm.contest == nil || m.Asker != pm.Opts.Inc {
 		return
@@ -337,36 +363,36 @@ func (pm *permission) receiveAnswer(now Time, from object.NodeID, m *wire.Answer
 		pm.Out.Outdated(from, &m.Header, m.Status)
 		return // one of the two is behind, and will not be for long
 	}
-	question := m.ID & (local.RoundIDs - 1)
-	if question == 0 {
-		pm.bypassed = slices.DeleteFunc(pm.bypassed, func(id object.NodeID) bool { return id == from })
+	asked := pm.find(from)
+	if asked == nil || asked.question == 0 || asked.question != m.ID&(local.RoundIDs-1) {
 		return
 	}
-	if !slices.Contains(pm.missing, missing{from, question}) {
-		return
-	}
-	if m.Status == wire.StatusOK && len(m.Body) > 0 && m.Body[0] == permissionRefused {
+	switch {
+	case m.Status != wire.StatusOK || len(m.Body) == 0:
+		pm.cannotAsk(from)
+	case m.Body[0] == permissionRefused:
+		asked.unreachable = false
 		pm.until, pm.primary, pm.primaryUntil = 0, from, now+deferFor
 		pm.wakeWaiting()
-		return
+	default:
+		pm.missing = slices.DeleteFunc(pm.missing, func(m missing) bool { return m.node == from })
+		pm.awaitRest()
 	}
-	pm.needNoMore(from)
 }
 
-// needNoMore is for an owner that has given permission, or is bypassed.
-func (pm *permission) needNoMore(from object.NodeID) {
-	pm.missing = slices.DeleteFunc(pm.missing, func(m missing) bool { return m.node == from })
+// awaitRest follows the end of the wait for one owner.
+func (pm *permission) awaitRest() {
 	switch {
-	case !pm.Lacks():
-		pm.take()
-	case pm.mayGoAround():
+	case !pm.awaitsSome():
+		pm.stopAsking()
+	case pm.MayGoAround():
 		pm.wakeWaiting()
 	}
 }
 
-// take is for when no permission is missing any more, or waited for.
-func (pm *permission) take() {
-	pm.missing, pm.until, pm.primaryUntil = pm.missing[:0], 0, 0
+// stopAsking is for when no permission is waited for any more.
+func (pm *permission) stopAsking() {
+	pm.until, pm.primaryUntil = 0, 0
 	pm.wakeWaiting()
 }
 
@@ -378,7 +404,7 @@ func (pm *permission) wakeWaiting() {
 	pm.ops.ForEach(local.Work{Kind: local.WorkPermission}, func(op *inflight.Op) bool { return op.Phase == inflight.AwaitingPermission })
 }
 
-// stopAwaiting bypasses an owner if a message that was refused for its clock is its answer.
+// stopAwaiting stops waiting for an owner if a message that was refused for its clock is its answer.
 func (pm *permission) stopAwaiting(from object.NodeID, m wire.Message) {
 	if _, ok := PermissionOf(m); ok && m.Kind() == wire.KindAnswer {
 		pm.cannotAsk(from)
@@ -386,28 +412,11 @@ func (pm *permission) stopAwaiting(from object.NodeID, m wire.Message) {
 }
 
 func (pm *permission) cannotAsk(id object.NodeID) {
-	if pm.silent(id) {
-		pm.bypass(id)
-		pm.needNoMore(id)
+	if m := pm.find(id); m != nil && pm.Asking() && !m.unreachable {
+		m.unreachable = true
+		pm.awaitRest()
 	}
 }
-
-// bypass takes note that this node runs writes without the permission of an owner, which may run writes as well.
-func (pm *permission) bypass(id object.NodeID) {
-	if !slices.Contains(pm.bypassed, id) {
-		pm.bypassed = append(pm.bypassed, id)
-	}
-}
-
-// notifyBypassed tells a node that it was bypassed, if it was. It must know before it gets any answer of this node, to gather anew.
-func (pm *permission) notifyBypassed(to object.NodeID) {
-	if pm.contest != nil && len(pm.bypassed) > 0 && slices.Contains(pm.bypassed, to) {
-		pm.send(to, 0, permissionBypassed, 0)
-	}
-}
-
-// owesNotice reports whether an owner has yet to learn that this node has bypassed it.
-func (pm *permission) owesNotice() bool { return pm.contest != nil && len(pm.bypassed) > 0 }
 
 // Undisputed reports whether this node has the permission to write, and no other owner waits for it.
 func (pm *permission) Undisputed() bool { return len(pm.missing) == 0 && !pm.Defers() }

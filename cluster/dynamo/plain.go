@@ -57,14 +57,26 @@ func (pl plain) beginWrite(now Time, op *inflight.Op) error {
 	if l := r.WriteLevel; pl.Opts.WeakWrite != nil && !r.Aside && (l.Sloppy || !l.Level.ReadsMajority(pl.Place.Least(), pl.Place.Ring)) {
 		pl.Opts.WeakWrite()
 	}
+	if op.Blind && pl.Place.NeedsPermission(r) && !pl.mayOffer(op) {
+		pl.txns.need().Divert(now, op, route.Locked)
+		return nil
+	}
 	if gathersSiblings(pl.Env, r, &op.Reads) {
 		op.Blind, op.Reads.Blind = false, false
-		return pl.gather(now, op, siblingLevel(r.WriteLevel, pl.Place.Least()))
+		return pl.gather(now, op, r.WriteLevel)
 	}
 	if op.Blind {
 		return pl.coord.WriteBlind(now, op)
 	}
 	return pl.gather(now, op, pl.gatherLevel(r))
+}
+
+// mayOffer reports whether a blind write may run as a tentative write. Its node must be able to send it again as a transaction.
+func (pl plain) mayOffer(op *inflight.Op) bool {
+	r := op.Req
+	born := r.Try().Born
+	repeatable := r.From.Origin.Node == 0 || born != 0 && !pl.Receipts.Searched(born)
+	return repeatable && pl.OffersWrites() && pl.voter.Follows(pl.Opts.ID) && !slices.ContainsFunc(op.Reads.Keys, pl.KeepsSiblings)
 }
 
 // hintsFull is the error of an operation whose hints would be all that there is of it, when no more are taken.
@@ -106,7 +118,7 @@ func (pl plain) Execute(now Time, op *inflight.Op) error {
 	ended := pl.coord.EndIfStale(now, op, pl.permission.Bypasses())
 	switch {
 	case ended:
-	case (op.Write || pl.voter.Fenced()) && pl.meetsTransaction(op):
+	case op.Write && pl.meetsTransaction(op):
 		pl.txns.need().Divert(now, op, route.Locked)
 	case !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(pl.Env, op) == wire.GuardEntries:
 		pl.txns.need().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
@@ -119,11 +131,13 @@ func (pl plain) Execute(now Time, op *inflight.Op) error {
 // ReadMore implements inflight.Role.
 func (pl plain) ReadMore(now Time, op *inflight.Op) { pl.dispatcher.BeginAgain(now, op) }
 
-// Locked implements inflight.Role.
+// Locked implements inflight.Role. A replica that refuses a write may only have missed this node's latest version of the register.
 func (pl plain) Locked(now Time, op *inflight.Op) {
-	tx := pl.txns.need()
-	if op.Phase == inflight.Gathering {
+	switch tx := pl.txns.need(); {
+	case op.Phase == inflight.Gathering:
 		tx.Divert(now, op, route.Locked)
+	case op.Write && pl.voter.Follows(pl.Opts.ID) && pl.permission.Undisputed():
+		tx.Reminded(pl.Opts.ID)
 	}
 }
 
@@ -157,31 +171,21 @@ func meetsMajority(op *inflight.Op, pl *local.Placement) bool {
 //
 // A write below QUORUM waits only for this node's own transactions: see txn/turn.go.
 func (pl plain) meetsTransaction(op *inflight.Op) bool {
-	if !pl.voter.Exists() && !pl.txns.exist() || op.From == local.FromHints {
+	if !pl.voter.Exists() && !pl.txns.exist() && len(pl.ops.Offered) == 0 || op.From == local.FromHints {
 		return false
 	}
 	keys := op.Reads.Keys
-	own := op.Write && (pl.voter.LockedByOwn(keys) || pl.txns.Contested(keys))
+	own := op.Write && (pl.voter.LockedByOwn(keys) || pl.txns.Contested(keys) || pl.ops.Offers(keys))
 	if own && pl.txns.need().HoldsUp(op) {
 		return true
 	}
 	guard := guardOf(pl.Env, op)
-	return guard != wire.GuardNone && (pl.voter.Locked(keys) || guard == wire.GuardLeases && pl.voter.Linear())
+	return guard != wire.GuardNone && (pl.voter.Locked(keys) || op.Write && pl.voter.Fenced() || guard == wire.GuardLeases && pl.voter.Linear())
 }
 
-// A write of a key that keeps siblings is never restamped: it would replace values that it has not seen, or leave its own value twice.
-// So it gathers first, even if its command is blind. Only a write that fallbacks may acknowledge stays blind.
-
-// gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings.
+// gathersSiblings reports whether a blind operation has to gather because one of its keys keeps siblings: it replaces only the values
+// that it has seen. It ignores the read level, so that it needs no more nodes than a blind write. A write that fallbacks may acknowledge
+// stays blind.
 func gathersSiblings(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
 	return reads.Blind && !request.TakesFallbacks(r) && slices.ContainsFunc(reads.Keys, en.KeepsSiblings)
-}
-
-// siblingLevel returns the level at which such an operation gathers. It ignores the read level, so that the write needs no more nodes than a
-// blind write.
-func siblingLevel(write quorum.Choice, replicas int) quorum.Choice {
-	if write.Level.Majority(replicas) {
-		return quorum.Choice{Level: quorum.Quorum}
-	}
-	return write
 }

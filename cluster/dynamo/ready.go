@@ -92,6 +92,9 @@ func (p *Partition) Release() {
 	if !p.en.Out.Step.Kept {
 		return
 	}
+	if w := p.en.Out.Undo.Receipted; w != nil {
+		p.en.KeepReceipt(w)
+	}
 	m := p.mem
 	local.Empty(&m.ready.Events)
 	m.ready, m.parsed = Ready{Events: m.ready.Events}, nil
@@ -113,10 +116,7 @@ func (p *Partition) beginStep() {
 }
 
 // MayUseReserve reports whether a full disk should accept the step's writes.
-func (p *Partition) MayUseReserve() bool {
-	op := p.dispatch.ops.Storing
-	return p.en.MayUseReserve(op != nil && op.Replicate.Attempt > 0)
-}
+func (p *Partition) MayUseReserve() bool { return p.en.MayUseReserve() }
 
 // Refused takes back what the step did because the store refused its writes: nothing was stored. Another owner runs the step's
 // operation if it can. The exception is an err that wraps object.ErrMayBeStored.
@@ -129,6 +129,7 @@ func (p *Partition) Refused(err error) {
 	p.en.RollBack()
 	err = &request.StoreError{Err: err}
 	undo, op := &p.en.Out.Undo, p.dispatch.ops.Storing
+	undo.Receipted = nil
 	if undo.Result != nil {
 		undo.Result.Done = false
 	}
@@ -150,6 +151,10 @@ func (p *Partition) Refused(err error) {
 	case undo.Reply != nil: // a peer's rows
 		undo.Reply.Status, undo.Reply.Rows = wire.StatusFull, nil
 		p.en.Out.Send(undo.ReplyTo, undo.Reply)
+	case undo.Decided:
+		p.permission.storeRefused(err)
+		p.hints.Refused(hints)
+		p.dispatch.coord.NotStored(op)
 	case op != nil && op.Req != nil:
 		p.dispatch.operationRefused(op, err)
 	case p.en.Out.Current.Alone != nil:
@@ -171,17 +176,13 @@ func (dp *dispatcher) operationRefused(op *inflight.Op, err error) {
 		return
 	}
 	dp.Out.DropMessages()
-	if op.Replicate.Attempt > 0 {
-		dp.ops.Timeout(op) // it was stored under an earlier stamp
-	} else {
-		dp.permission.storeRefused(err)
-		dp.ops.Answer(op.Req, err, 0)
-	}
+	dp.permission.storeRefused(err)
+	dp.ops.Answer(op.Req, err, 0)
 	dp.ops.End(op)
 }
 
-// Unasked says that a question for permission was not sent, since there is no link to the node: it is bypassed. A driver calls
-// it while it carries out Ready, and More afterwards.
+// Unasked says that a question for permission was not sent, since there is no link to the node. A driver calls it
+// while it carries out Ready, and More afterwards.
 func (p *Partition) Unasked(id object.NodeID) {
 	p.en.Agenda.Add(local.Work{Kind: local.WorkUnasked, Node: id})
 	p.en.Out.Ready.More, p.mem.ready.More = true, true

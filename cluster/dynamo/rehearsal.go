@@ -206,7 +206,7 @@ func (h *Rehearsal) prepare(en *local.Env) {
 	h.opts, h.leaves = en.Opts, eval.LeavesAtColdKey(r, en)
 	in := &r.Exec.In
 	in.Stamp, in.Rand, in.Alone, in.First = object.Stamp{HLC: en.Host.Now() + 1}, en.Host.Random(), en.Alone, en.Place.First
-	in.NewFirst = en.Place.NewFirst()
+	in.NewFirst, in.Ordered = en.Place.NewFirst(), true
 	if h.Write {
 		in.Stamp.Node, in.Stamp.Inc = en.Opts.ID, en.Opts.Inc
 	}

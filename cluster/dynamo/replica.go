@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
@@ -17,15 +18,14 @@ import (
 // replica answers the reads and writes that coordinators send to this node, as an owner or as a fallback.
 type replica struct {
 	*local.Env
-	permission *permission
-	hints      *hint.Store
-	transfers  *transfer.Transfers
-	voter      *txn.Voter
+	ops       *inflight.Table
+	hints     *hint.Store
+	transfers *transfer.Transfers
+	voter     *txn.Voter
 }
 
 // receiveRead answers with what differs from the asker's.
 func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
-	rp.permission.notifyBypassed(from)
 	src := local.FromData
 	if m.Hints {
 		src = local.FromHints
@@ -159,7 +159,6 @@ func (rp *replica) digestsAs(k *object.KeyState, digest uint64) bool {
 func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 	reply := &wire.WriteReply{Header: rp.Out.Reply(&m.Header), Attempt: m.Attempt}
 	rp.Out.Undo.Write, rp.Out.Undo.Reply, rp.Out.Undo.ReplyTo = m, reply, from
-	rp.permission.notifyBypassed(from)
 	var err error
 	switch {
 	case rp.OutdatedRows(m.HLC):
@@ -188,6 +187,8 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 		rp.Stats.Refused++
 		rp.Out.Reject(from, m, wire.StatusNotReplica)
 		return
+	case m.Born != 0:
+		err = rp.judge(from, m, reply)
 	default:
 		err = rp.mergeWrite(from, m, reply)
 	}
@@ -199,6 +200,33 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 	if m.Reason != wire.ReasonRepair {
 		rp.Out.SendDurable(from, reply)
 	}
+}
+
+// judge stores a tentative write, unless a transaction may have missed it or may replace it.
+func (rp *replica) judge(from object.NodeID, m *wire.Write, reply *wire.WriteReply) error {
+	reads := rp.RowRefs(m.Rows)
+	if rp.voter.Follows(from) && !rp.Receipts.Searched(m.Born) && !rp.voter.Hides(from, &m.Header, reads.Keys) {
+		_, err := rp.MergeKeys(&rp.Local, m.Slot, &reads, m, nil)
+		rp.Local.Release()
+		if err == nil {
+			rp.Out.Undo.Receipted = m
+		}
+		if !errors.Is(err, local.ErrShadowed) {
+			return err
+		}
+	}
+	// The write may have come before, and may come again.
+	before := rp.Recall(&wire.Recall{Header: m.Header, Origin: coord.TryOf(m).Origin, Born: m.Born})
+	switch {
+	case m.Receipt == nil:
+		reply.Status = wire.StatusLocked
+	case before.Found && rp.Opts.Receipts.Has(m):
+	case before.Found, before.Horizon <= m.Born:
+		reply.Status = wire.StatusLocked
+	default:
+		reply.Status = wire.StatusUnable
+	}
+	return nil
 }
 
 // mergeWrite merges the rows of a Write, and tells what shadows them.
@@ -215,7 +243,7 @@ func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.Wri
 	}
 	if rp.voter.Withholds(from, m) {
 		reply.Status = wire.StatusLocked
-		return nil // a restamp could bring the write back over a transaction that has seen it
+		return nil
 	}
 	if m.Guarded && rp.voter.Hides(from, &m.Header, reads.Keys) {
 		reply.Status = wire.StatusLocked
@@ -239,7 +267,7 @@ func (rp *replica) mergeWrite(from object.NodeID, m *wire.Write, reply *wire.Wri
 }
 
 func (rp *replica) receiveRecall(from object.NodeID, m *wire.Recall) {
-	reply := rp.Recall(m)
+	reply := rp.ops.Recall(m)
 	reply.Header = rp.Out.Reply(&m.Header)
 	rp.Out.SendDurable(from, reply)
 }

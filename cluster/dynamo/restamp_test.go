@@ -1,7 +1,6 @@
 package dynamo
 
 import (
-	"errors"
 	"slices"
 	"testing"
 
@@ -181,87 +180,7 @@ func TestStampedAgainOverALaterFlush(t *testing.T) {
 	}
 }
 
-// What shadows a SET are elements that the SET does not look at. One of them has been written again here by the time that the answer
-// comes: what is restamped must not put the older one in its place.
-//
-// b holds a field of a fast clock's; a runs SET, blind; b answers shadowed, with the field. Before that is there, a newer write of the
-// same field reaches a, from a clock that is further ahead.
-func TestHidingElementsDoNotGoBack(t *testing.T) {
-	set := func(value string) *trialOp {
-		return &trialOp{
-			name: "hset " + value,
-			read: object.ReadSet{Keys: keysOf("k"), Elements: []object.ElementRef{{Sub: []byte("f")}}, Blind: true},
-			eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
-				m.SetElement(0, []byte("f"), []byte(value))
-				return "OK"
-			},
-		}
-	}
-	c := newTrial(t, 3, 3, Limits{})
-	a, b := c.node(1), c.node(2)
-	c.plant(b, 3, 1000*Millisecond, set("old"))
-	c.write(a, opSet("k", "a"))
-	c.deliver(between(1, 2)) // b's answer waits
-	newer := c.plant(a, 3, 2000*Millisecond, set("new"))
-	c.deliver(between(2, 1))
-	fields, cleared := 0, false
-	for key, row := range a.rows {
-		var k object.KeyRow
-		if key[0] == object.SpaceHint || k.DecodeRow(row) != nil {
-			continue
-		}
-		cleared = !k.Tombstone.Before(newer.Stamp) // the SET, restamped, is above the field: it goes
-		for _, e := range k.Packed.All() {
-			fields++
-			if e.Stamp.Before(newer.Stamp) {
-				t.Errorf("the field went back to %q, stamped %v, from %v", e.Value, e.Stamp, newer.Stamp)
-			}
-		}
-	}
-	if a.p.Stats().Reissues != 1 || fields != 1 && !cleared {
-		t.Fatalf("the schedule does not fit: %d restamps, %d fields, cleared %t", a.p.Stats().Reissues, fields, cleared)
-	}
-}
-
-// A recovery counts on the limit: a write above the limit covers the first run for good.
-func TestNotStampedAgainAboveTheLimit(t *testing.T) {
-	for ahead, restamps := range map[Time]uint64{100 * Millisecond: 1, 500 * Millisecond: 0} {
-		c := newTrial(t, 3, 3, Limits{})
-		a, set := c.node(1), opSet("k", "a")
-		c.operands[set.name] = func() *trialOp { return set }
-		c.plant(c.node(2), 2, ahead, opSet("k", "b"))
-		r := &Request{Op: recoverableOp{set}, Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 800*Millisecond}
-		c.node(3).step(func(p *Partition) { p.Begin(c.now, r) })
-		c.deliver(between(3, 1))
-		c.deliver(amid(1, 2))
-		if got := a.p.Stats().Reissues; got != restamps {
-			t.Errorf("below a write that is %d ms ahead: %d restamps, want %d", ahead/Millisecond, got, restamps)
-		}
-	}
-}
-
 type recoverableOp struct{ *trialOp }
 
 func (recoverableOp) WantsReceipt() bool { return true }
 
-// SET 1 gets a new stamp, but its key keeps the value of SET 2. A repeat would find no later stamp than that of SET 1, and undo SET 2.
-func TestOvertakenWriteIsNotOfferedForARepeat(t *testing.T) {
-	c := newTrial(t, 5, 5, Limits{})
-	a := c.node(1)
-	c.plant(c.node(2), 2, 100*Millisecond, opSet("k", "b"))
-	one := c.write(a, opSet("k", "1"))
-	c.deliver(between(1, 2))
-	c.lose(between(1, 0))
-	c.now += 200 * Millisecond
-	c.write(a, opSet("k", "2"))
-	c.deliver(between(2, 1))
-	c.lose(between(1, 0))
-	c.forward(700)
-	timeout, ok := errors.AsType[*TimeoutError](one.Err)
-	if !ok || a.p.Stats().Reissues != 1 {
-		t.Fatalf("the schedule does not fit: %v after %d restamps", one.Err, a.p.Stats().Reissues)
-	}
-	if timeout.Progress != Unknown {
-		t.Errorf("the progress is %d", timeout.Progress)
-	}
-}

@@ -13,7 +13,7 @@ import (
 func TestPathAtTheEntrance(t *testing.T) {
 	one, linear := quorum.Choice{Level: quorum.One}, quorum.Choice{Level: quorum.Linear}
 	chosen := func(level quorum.Choice, replicas int) route.Route {
-		return route.Choose(route.Operation{Write: true, Unrepeatable: true, Level: level}, route.Cluster{Replicas: replicas})
+		return route.Choose(route.Operation{Write: true, Dependent: true, Level: level}, route.Cluster{Replicas: replicas})
 	}
 	const fromPeer = "a peer has forwarded it as a transaction"
 	standalone := route.Choose(route.Operation{}, route.Cluster{Standalone: true})

@@ -225,7 +225,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 func (p *Partition) Overdue(now Time, node object.NodeID) {
 	p.beginStep()
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkOverdue, Node: node}, nil)
-	if p.permission.mayGoAround() {
+	if p.permission.MayGoAround() {
 		p.permission.wakeWaiting()
 	}
 	p.doWork(now)
@@ -301,7 +301,7 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 // node that comes back: hints wait for it.
 func (p *Partition) NextTimer() (Time, bool) {
 	at := p.fast.earliest(p.en.Agenda.Timer)
-	if p.fast.state >= calm { // it has neither hints nor removals
+	if p.fast.state >= readable { // it has neither hints nor removals
 		return at, at != 0
 	}
 	for _, other := range [...]Time{p.hints.ReplayAt(), p.en.Out.Removals.DueAt()} {
@@ -383,6 +383,7 @@ func (p *Partition) doWorks(now Time) {
 		w := p.en.Agenda.Next()
 		p.dispatch.ops.Storing, p.en.Out.Undo.Vote, p.en.Out.Current.Alone = nil, nil, nil // of what was done before in this step, which made no batch
 		p.en.Out.Undo.Write, p.en.Out.Undo.Frees, p.en.Out.Undo.Grows = nil, false, false
+		p.en.Out.Undo.Decided = false
 		p.en.Out.Undo.Round, p.en.Out.Undo.Applies, p.en.Out.Undo.Settles = 0, 0, 0
 		switch w.Kind {
 		case local.WorkOwnRows:

@@ -428,7 +428,7 @@ func (s *stage) deliver(l letter) {
 	if err != nil {
 		panic(fmt.Sprintf("%s from %s to %s does not survive the wire: %v", describe(s, l.m), l.from.name, l.to.name, err))
 	}
-	if w, ok := m.(*wire.Write); ok {
+	if w, ok := m.(*wire.Write); ok && w.ProvesReceipts() {
 		l.to.receipts.Keep(w)
 	}
 	v := &visit{at: l.to, what: fmt.Sprintf("%s from %s", describe(s, l.m), l.from.name)}

@@ -17,7 +17,7 @@ import (
 
 // The commands of a story, one a line. Nodes are a, b, c ... in the order of the preference list, fallbacks behind.
 //
-//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [restamps=n] [repair-one-in=n] [pack=bytes] [recent=n] [plain-transactions]
+//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [repair-one-in=n] [pack=bytes] [recent=n] [plain-transactions]
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
 //	a: t1 lock k                a step of a transaction over several slots: see story_span_test.go
 //	a: home x                   a transaction for the leader to coordinate: see story_home_test.go
@@ -237,7 +237,6 @@ func statsText(t Stats) string {
 	add("unavailable", t.Unavailable)
 	add("timeouts", t.Timeouts)
 	add("overloaded", t.Overloaded)
-	add("restamps", t.Reissues)
 	add("differing", t.Differing)
 	add("write-backs", t.WriteBacks)
 	add("repairs", t.Repairs)
@@ -521,8 +520,6 @@ func newStageOf(line string) (*stage, error) {
 			replicas = n
 		case "inflight":
 			limits.InFlight = n
-		case "restamps":
-			limits.Reissues = n
 		case "repair-one-in":
 			limits.RepairOneIn = n
 		case "replay-rows":

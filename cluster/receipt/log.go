@@ -200,6 +200,12 @@ func (l *Log) Find(name Name, after object.HLC) (Receipt, Verdict) {
 	return r, Absent
 }
 
+// Has reports whether the log has the receipt of this very run of a tentative write. REQUIRES: the write has a receipt.
+func (l *Log) Has(m *wire.Write) bool {
+	r, found, _ := l.search(NameOf(m.Partition, m.Receipt.Origin), m.Born)
+	return found && r.Primary == m.Stamp.Node && r.Last == m.Last
+}
+
 // Recall returns the answer to a question for one receipt, or for all receipts of a partition. The answer has no header.
 func (l *Log) Recall(m *wire.Recall) *wire.Recalled {
 	if m.Origin == (wire.Origin{}) {

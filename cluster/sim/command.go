@@ -8,7 +8,6 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/stream"
-	product "github.com/rondokv/rondo/server/command"
 )
 
 // verb is what a command does to its key.
@@ -78,16 +77,8 @@ func (v verb) blind() bool {
 	return v == verbSet || v == verbSetEx || v == verbHSetBlind || v == verbPutBlind
 }
 
-// unrepeatable reports whether the command is a write, and no plain overwrite. The product decides for the usual form of a real command.
-func (v verb) unrepeatable() bool {
-	if v.reads() {
-		return false
-	}
-	if calls := (speller{key: new(keyPlan)}).spell(&command{verb: v, hasContext: v == verbDrop}); calls != nil {
-		return !product.Overwrites(calls...)
-	}
-	return !v.blind() && !v.sweeps() && v != verbJSONSet && v != verbFlush
-}
+// dependent reports whether the command is a client's write that reads its key.
+func (v verb) dependent() bool { return !v.reads() && !v.blind() && !v.sweeps() && v != verbFlush }
 
 func (v verb) puts() bool { return v == verbPut || v == verbPutBlind }
 

@@ -1,6 +1,12 @@
 package sim
 
-import "github.com/rondokv/rondo/cluster/quorum"
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/engine/object"
+)
 
 // drawHandovers makes about half of the stable runs handovers, in which only the primaries change: live nodes are held down by others,
 // each from another moment on and for another time, nodes are sick, or the ring changes by plan. The operations on a key must still have
@@ -46,4 +52,14 @@ func (w *world) hold(held *node, lasts Time, r rng) {
 			}
 		})
 	}
+}
+
+// areRivals reports whether two nodes cannot ask each other for the permission to write, as if their link were down. Both then run writes.
+func (w *world) areRivals(partition int, a, b object.NodeID) bool {
+	if !w.plan.unasked || w.phase != chaos {
+		return false
+	}
+	list := w.ring.PreferenceList(ring.Partition(partition))
+	list = list[:min(len(list), 2)]
+	return slices.Contains(list, ring.NodeID(a)) && slices.Contains(list, ring.NodeID(b))
 }

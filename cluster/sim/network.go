@@ -182,7 +182,7 @@ func (p *parcel) hand(m wire.Message) {
 	if handled := p.to.multiReads.receive(p.from, m) || p.to.receiveSteps(p.from, m); handled {
 		return
 	}
-	if rows, ok := m.(*wire.Write); ok {
+	if rows, ok := m.(*wire.Write); ok && rows.ProvesReceipts() {
 		p.to.receipts.Keep(rows)
 	}
 	number := int(head.Partition)
@@ -237,9 +237,9 @@ func describe(m wire.Message, to *node) string {
 	case *wire.ReadReply:
 		text += fmt.Sprintf(" %v same %x", m.Status, m.Same) + describeRows(m.Rows)
 	case *wire.Write:
-		text += fmt.Sprintf(" %v attempt %d tell %t stamp %v for %x", m.Reason, m.Attempt, m.Tell, m.Stamp, uint64(m.For)) + describeRows(m.Rows)
+		text += fmt.Sprintf(" %v tentative %t stamp %v for %x", m.Reason, m.Born != 0, m.Stamp, uint64(m.For)) + describeRows(m.Rows)
 	case *wire.WriteReply:
-		text += fmt.Sprintf(" %v attempt %d", m.Status, m.Attempt) + describeRows(m.Rows)
+		text += fmt.Sprintf(" %v", m.Status) + describeRows(m.Rows)
 	case *wire.Forward:
 		text += fmt.Sprintf(" op %x", m.Body)
 	case *wire.ForwardReply:

@@ -347,7 +347,7 @@ func (n *node) ready(p int) (more bool) {
 		n.storeBatch(p, r)
 	}
 	for _, e := range r.Messages {
-		if _, asks := dynamo.PermissionOf(e.Message); asks && (w.plan.unasked || !n.linked(w.nodeOf(e.To))) {
+		if _, asks := dynamo.PermissionOf(e.Message); asks && (w.areRivals(p, n.id, e.To) || !n.linked(w.nodeOf(e.To))) {
 			part.Unasked(e.To)
 			continue
 		}

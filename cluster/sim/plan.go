@@ -93,7 +93,7 @@ type plan struct {
 	scripts    float64 // share of operations that are scripts
 	retry      float64
 	slides     bool    // clients turn from one key to the next
-	unasked    bool    // no question for the permission to write is sent, as if its link were down
+	unasked    bool    // see areRivals
 	flush      float64 // share of operations that flush the database
 	blind      bool    // most writes do not look
 	padded     bool    // some values are large enough to be packed
@@ -368,7 +368,6 @@ func (p *plan) drawLimits(r rng) {
 	p.limits = dynamo.Limits{
 		InFlight: oneOf(r, 0, 0, 0, 3), Speculate: oneOf(r, 0, millisecond, 50*millisecond), RepairOneIn: oneOf(r, 0, 1, 4),
 		HintTimeout: oneOf(r, 0, 50*millisecond), ReplayTimeout: oneOf(r, 0, 100*millisecond), ReplayRows: oneOf(r, 0, 1, 2),
-		Reissues: oneOf(r, 0, 0, 0, 1),
 	}
 	p.hintBytes = oneOf(r, 0, 0, 0, 1000, 10000)
 	p.limits.HintWindow = oneOf(r, 0, 0, 0, second/2, 5*second)

@@ -84,7 +84,7 @@ func wantAllEffects(t *testing.T, results []Result) {
 	c := &all.Core
 	for name, count := range map[string]uint64{
 		"lost batches": all.BatchesLost, "refused batches": all.Refused, "drifts": all.Drifts, "ceilings": all.Ceilings, "late disks": all.diskTimeouts,
-		"passed": c.Passed, "write-backs": c.WriteBacks, "repairs": c.Repairs, "conflicts": c.Conflicts, "re-issues": c.Reissues,
+		"passed": c.Passed, "write-backs": c.WriteBacks, "repairs": c.Repairs, "conflicts": c.Conflicts,
 		"hints stored": c.HintsStored, "hints replayed": c.HintsReplayed, "hints dropped": c.HintsDropped,
 		"hints refused": c.HintsRefused, "speculations": c.Speculations, "budgets spent": c.OverBudget, "overloaded": c.Overloaded, "timeouts": c.Timeouts,
 		"plans finished": all.Finished, "plans aborted": all.Aborted, "copies": all.Copies, "clears": all.Clears, "parked": all.Parked, "fenced": c.Fenced,

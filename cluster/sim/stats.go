@@ -283,8 +283,8 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		t.slotSteps[wire.SlotCheck], t.slotSteps[wire.SlotPropose], t.slotSteps[wire.SlotVote], t.slotSteps[wire.SlotApply])
 	p.line("disks         batches %d, lost in crashes %d, refused %d; hint rows %d", t.Batches, t.BatchesLost, t.Refused, t.HintRows)
 	c := &t.Core
-	p.line("core          passed %d, differing %d, write-backs %d, repairs %d, conflicts %d, re-issues %d, hints stored %d, replayed %d, dropped %d, refused %d, unclear %d, speculations %d, over budget %d",
-		c.Passed, c.Differing, c.WriteBacks, c.Repairs, c.Conflicts, c.Reissues, c.HintsStored, c.HintsReplayed, c.HintsDropped, c.HintsRefused, c.Unclear, c.Speculations, c.OverBudget)
+	p.line("core          passed %d, differing %d, write-backs %d, repairs %d, conflicts %d, hints stored %d, replayed %d, dropped %d, refused %d, speculations %d, over budget %d",
+		c.Passed, c.Differing, c.WriteBacks, c.Repairs, c.Conflicts, c.HintsStored, c.HintsReplayed, c.HintsDropped, c.HintsRefused, c.Speculations, c.OverBudget)
 	p.line("              rounds %d, of them forgot %d, given up %d; rows removed %d, outdated rows refused %d", c.Rounds, c.RoundsForgot, c.RoundsGivenUp, c.Forgotten, c.Outdated)
 	p.line("              unavailable %d, timeouts %d, overloaded %d, peers refused %d", c.Unavailable, c.Timeouts, c.Overloaded, c.Refused)
 	p.line("              ballots %d, commits %d, batched %d, waits for locks %d, diverted %d", c.Ballots, c.Commits, c.Batched, c.LockWaits, c.Diverted)

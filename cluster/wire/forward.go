@@ -21,6 +21,8 @@ type Forward struct {
 	// Register says that the operation must run as a transaction.
 	Register bool
 	// Try is set for a transaction that its node may send again. It needs an Origin. Its stamp may be above Limit.
+	// Without Register, it marks a blind write that may run as a tentative write, and needs UpgradeFinished.
+	// Without Register, it marks a blind write that may run as a tentative write, and needs UpgradeFinished.
 	Try Try
 	// Relay says that the sender cannot reach an earlier owner. The receiver passes the transaction on if it can reach one.
 	Relay bool
@@ -114,7 +116,7 @@ func (r *reader) forward(m *Forward) *Forward {
 	}
 	if f&forwardTry != 0 {
 		m.Try = Try{Born: object.HLC(r.Uint64()), Number: r.Uint32()}
-		r.Require(m.Try.Born != 0 && m.Register && f&forwardOrigin != 0)
+		r.Require(m.Try.Born != 0 && f&forwardOrigin != 0)
 	}
 	m.Body = r.Rest()
 	return m

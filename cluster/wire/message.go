@@ -67,7 +67,8 @@ const (
 	StatusNotCopied
 	// StatusMany: a key differs in more elements than the node can name, and nothing is sent of it. See Read.Few.
 	StatusMany
-	// StatusLocked: the node's rows do not count, because of a transaction or a higher ballot. See Guard. The rows of a Write are stored.
+	// StatusLocked: the node's rows do not count, because of a transaction or a higher ballot. See Guard. The rows of a Write are stored,
+	// unless it is tentative.
 	StatusLocked
 	// StatusUnreachable: like StatusUnable, because the row is in a storage tier that does not answer. It needs feature level 3.
 	StatusUnreachable

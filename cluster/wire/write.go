@@ -11,7 +11,7 @@ type Write struct {
 	Header
 	Slot    object.Slot
 	Reason  Reason
-	Attempt uint8        // which stamping of the operation this is, from 0; the reply repeats it
+	Attempt uint8        // the reply repeats it. Only a node of release 0.8 sends another value than 0
 	Tell    bool         // whether another write shadows the rows: StatusShadowed is wanted
 	Last    object.HLC   // of the last stamp that it took, from Stamp on
 	Stamp   object.Stamp // ReasonClient: the operation's own; for other reasons zero
@@ -27,12 +27,18 @@ type Write struct {
 	// Previous is the Last of the sender's previous plain write with a Receipt in the partition, or the sender's clock at its start. Only a
 	// plain write with ReasonClient has it, and only if all members have FeatureLevel5; else it is 0.
 	Previous object.HLC
-	Rows     []Row
-	Record   *Record // ReasonClient: for the outbox; may be nil
+	// Born is set in a tentative write, which the sender has not stored. The receiver stores the rows and keeps the receipt only if it
+	// acknowledges them. StatusLocked says that it never will. The value is that of Try.Born. It needs UpgradeFinished.
+	Born   object.HLC
+	Rows   []Row
+	Record *Record // ReasonClient: for the outbox; may be nil
 }
 
 // Kind returns KindWrite.
 func (*Write) Kind() Kind { return KindWrite }
+
+// ProvesReceipts reports whether the write has receipts that count as soon as it arrives, whatever becomes of its rows.
+func (m *Write) ProvesReceipts() bool { return m.Born == 0 && (m.Receipt != nil || m.Commit != nil) }
 
 // Reason says why rows are written. Values are for ever: append only.
 type Reason uint8
@@ -65,7 +71,9 @@ const (
 	writeFrees   = 1 << 6
 	writeLinked  = 1 << 7 // Previous follows
 
-	writePermitted = 1 << 7 // in the byte of the reason
+	// In the byte of the reason:
+	writePermitted = 1 << 7
+	writeTentative = 1 << 6 // Born follows
 )
 
 func (m *Write) bodySize() (s sizer) {
@@ -74,6 +82,9 @@ func (m *Write) bodySize() (s sizer) {
 		s.add(8)
 	}
 	if m.Previous != 0 {
+		s.add(8)
+	}
+	if m.Born != 0 {
 		s.add(8)
 	}
 	if m.Receipt != nil {
@@ -89,7 +100,7 @@ func (m *Write) bodySize() (s sizer) {
 
 func (m *Write) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, recordedSlot(m.Slot, m.Record))
-	dst = append(dst, byte(m.Reason)|bit(m.Permitted, writePermitted), m.Attempt)
+	dst = append(dst, byte(m.Reason)|bit(m.Permitted, writePermitted)|bit(m.Born != 0, writeTentative), m.Attempt)
 	dst = append(dst, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
 		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees)|
 		bit(m.Previous != 0, writeLinked))
@@ -100,6 +111,9 @@ func (m *Write) appendBody(dst []byte) []byte {
 	}
 	if m.Previous != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Previous))
+	}
+	if m.Born != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Born))
 	}
 	if r := m.Receipt; r != nil {
 		dst = appendBytes(appendOrigin(dst, r.Origin), r.Reply)
@@ -133,7 +147,7 @@ func (r *reader) write(one *writeMemory) *Write {
 	m.Slot = object.Slot(slot &^ slotRecorded)
 	r.Require(m.Slot < object.SlotCount)
 	reason := r.Uint8()
-	m.Reason, m.Permitted = Reason(reason&^writePermitted), reason&writePermitted != 0
+	m.Reason, m.Permitted = Reason(reason&^(writePermitted|writeTentative)), reason&writePermitted != 0
 	if m.Reason == 0 || m.Reason >= reasonEnd {
 		r.Fail(ErrUnknown)
 	}
@@ -150,6 +164,10 @@ func (r *reader) write(one *writeMemory) *Write {
 	if f&writeLinked != 0 {
 		m.Previous = object.HLC(r.Uint64())
 		r.Require(m.Previous != 0)
+	}
+	if reason&writeTentative != 0 {
+		m.Born = object.HLC(r.Uint64())
+		r.Require(m.Born != 0)
 	}
 	if f&writeReceipt != 0 {
 		m.Receipt = &one.receipt

@@ -30,65 +30,6 @@ func (k *KeyState) Shadows(in *KeyRow, ins []ElementState, writer Stamp, last HL
 	return false
 }
 
-// Unseen reports whether all that Shadows found was written by those who had certainly not seen the operation, under no stamp
-// from first on. Only then may it be stamped again above them: else it could take back what came after it. Of a clear or an
-// increment nobody knows what its writer had seen.
-func (k *KeyState) Unseen(in *KeyRow, ins []ElementState, writer Stamp, last HLC, first Stamp) bool {
-	o := author{writer, max(writer.HLC, last)}
-	clear := MaxOf(k.Database, k.Row.Tombstone)
-	v := &k.Row.Value
-	above := func(mine, theirs, replaced Stamp) bool {
-		return !o.hiddenBy(mine, theirs) || replaced.Before(first.Below())
-	}
-	if o.wrote(in.Value.Stamp) {
-		if !above(in.Value.Stamp, v.Stamp, v.Replaced) {
-			return false
-		}
-		// A SET clears just below itself: that clear says no more than its value.
-		if o.hiddenBy(in.Value.Stamp, clear) && clear != v.Stamp.Below() {
-			return false
-		}
-	}
-	// An EXPIRE or PERSIST does not say what it saw.
-	if e := k.Row.Expiry.Stamp; e != v.Stamp && !e.IsZero() && first.Before(e) && !o.wrote(e) {
-		return false
-	}
-	if o.cleared(in.Tombstone) {
-		if !above(in.Tombstone, v.Stamp, v.Replaced) || o.hiddenBy(in.Tombstone, clear) && clear != v.Stamp.Below() {
-			return false
-		}
-		for i := range k.Row.Totals {
-			if t := &k.Row.Totals[i]; k.Row.counts(t, in.Tombstone) && o.hiddenBy(in.Tombstone, t.Stamp) {
-				return false
-			}
-		}
-		for i := range k.Elements {
-			e := &k.Elements[i].Row
-			if !above(in.Tombstone, e.Stamp, e.Replaced) || e.Key != nil && o.hiddenBy(in.Tombstone, e.Stamp) {
-				return false
-			}
-		}
-	}
-	for i := range ins {
-		mine := ins[i].Row.Stamp
-		if !o.wrote(mine) {
-			continue
-		}
-		if o.hiddenBy(mine, clear) {
-			return false
-		}
-		j, ok := k.FindElement(ins[i].Sub)
-		if !ok {
-			continue
-		}
-		// An increment or an expiry of an element does not say what it saw.
-		if e := &k.Elements[j].Row; !above(mine, e.Stamp, e.Replaced) || e.Key != nil && o.hiddenBy(mine, e.Stamp) {
-			return false
-		}
-	}
-	return true
-}
-
 // outlives reports whether something of another writer shows above the clear that o wrote, or a later clear covers it.
 func (k *KeyState) outlives(o author, clear Stamp) bool {
 	r := &k.Row

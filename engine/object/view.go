@@ -22,6 +22,8 @@ type Input struct {
 	Alone bool
 	// First says that this node is the first of the preference list, and that the list is not changing. It is set for writes.
 	First bool
+	// Ordered says that the write is a transaction, so it sees all earlier transactions, whichever node has run them.
+	Ordered bool
 	// NewFirst says that a former first node may still write with First, or may have writes that this node lacks.
 	NewFirst bool
 	// Bypass says that the view may lack a transaction of this node. The write must not continue this node's own sequences.

@@ -105,31 +105,46 @@ func mix(x uint64) uint64 {
 // sequences is how many ids a writer of a cluster has in each millisecond.
 const sequences = 1 << 20
 
-// firstSequence returns where the sequences of the operation's node begin in each millisecond.
-// The first nodes of all times share the sequences from 0, so only the clock keeps their ids apart. mayCollide says that it does not:
-// the time was set back, or two nodes may be first at once.
+// firstSequence returns where the sequences of the operation begin in each millisecond. All transactions share the sequences from 0, because
+// each sees the ids of the others. The first nodes of all times share them too, so only the clock keeps their ids apart. mayCollide says that
+// it does not: the time was set back, or two nodes may be first at once.
 func (s *Stream) firstSequence(mayCollide bool) uint64 {
-	if s.in.Alone || s.in.First && !mayCollide {
+	if s.in.Alone || s.in.Ordered || s.in.First && !mayCollide {
 		return 0
 	}
 	return max(uint64(s.self)>>33, 1) * sequences
 }
 
+// chosenAhead is by how many ms the last id must be ahead of the clock to count as a client's choice. Redis continues its millisecond.
+const chosenAhead = 1000
+
 // NextID returns the id for XADD's "*"; false if the stream has the greatest id.
+//
+// A transaction of another node does not see the first node's writes below QUORUM, and both count from 0. So such transactions take
+// the odd milliseconds, and such writes take the even milliseconds.
 func (s *Stream) NextID() (ID, bool) {
-	ms := max(uint64(cmp.Or(s.in.IDTime, s.in.Now())), s.Last.Ms)
-	first := s.firstSequence(s.in.Stamp.HLC.Era() > 0 || s.in.NewFirst)
+	now := uint64(cmp.Or(s.in.IDTime, s.in.Now()))
+	mayCollide := s.in.Stamp.HLC.Era() > 0 || s.in.NewFirst
+	first := s.firstSequence(mayCollide)
+	ms, step := max(now, s.Last.Ms), uint64(1)
+	seesAll := s.in.Alone || s.in.Ordered && s.in.First && !mayCollide
+	if first == 0 && !seesAll && ms <= now+chosenAhead {
+		step = 2
+		if odd := ms%2 == 1; odd != s.in.Ordered {
+			ms++
+		}
+	}
 	if id, ok := s.ownID(ms, first); ok {
 		return id, true
 	}
 	if ms < math.MaxUint64 {
-		return s.ownID(ms+1, first)
+		return s.ownID(ms+step, first)
 	}
 	return s.Last.Next()
 }
 
-// NextIDAt returns the id for XADD's "ms-*"; false if that millisecond has no id above the last. If the node's own sequences are below the
-// last id, the result is as safe in a split as an explicit id.
+// NextIDAt returns the id for XADD's "ms-*"; false if that millisecond has no id above the last. In a split, the result may be no safer than an
+// explicit id.
 func (s *Stream) NextIDAt(ms uint64) (ID, bool) {
 	if ms < s.Last.Ms {
 		return ID{}, false

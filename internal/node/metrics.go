@@ -253,7 +253,6 @@ func coreFigures(n *cluster.Node, s cluster.Stats) []figure {
 		figureOf("overloaded", "Tries of operations that were refused because too much was under way. The client's node tries again, for up to a minute.", s.Overloaded),
 		figureOf("crowded", "Tries of operations that were refused because the queue to a node was full. The client's node tries again, for up to a minute.", load.Crowded),
 		figureOf("expired_requests", "Requests of other nodes that came when nobody waited for them any more.", load.Expired),
-		figureOf("reissues", "Writes stamped again above what hid them.", s.Reissues),
 		figureOf("differing", "Reads that found replicas apart.", s.Differing),
 		figureOf("write_backs", "Answers that waited until a quorum held what they show.", s.WriteBacks),
 		figureOf("speculations", "Reads that asked more replicas because one was late.", s.Speculations),

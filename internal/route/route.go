@@ -50,8 +50,8 @@ type Operation struct {
 	Split        Split
 	// Compound marks MULTI, a script, or a command on several keys. It matters only for a write in a cluster.
 	Compound bool
-	// Unrepeatable marks a write that is no plain overwrite, such as INCR, a push, a pop or SET NX. A second run would change its result.
-	Unrepeatable bool
+	// Dependent marks a write whose reply or result depends on the old state of its keys. That is every write except a blind SET.
+	Dependent bool
 	// Pops marks a write with a pop from a list or a sorted set. Only the register delivers its element exactly once, so
 	// plain-transactions does not apply to it.
 	Pops bool
@@ -97,7 +97,7 @@ func Choose(op Operation, c Cluster) Route {
 		return Route{Path: TwoPhase}
 	}
 	r := Route{Path: Quorum, replicas: uint8(c.Replicas)}
-	r.Atomic = op.Write && (op.Compound || op.Unrepeatable || op.OneSlotDB) && (op.Pops || !c.PlainTransactions)
+	r.Atomic = op.Write && (op.Compound || op.Dependent || op.OneSlotDB) && (op.Pops || !c.PlainTransactions)
 	if !op.Flush && (op.InTransaction || op.linear() || r.Atomic && op.majority(c)) {
 		r.Path = Register
 	}

@@ -37,8 +37,8 @@ func TestChoose(t *testing.T) {
 	}{
 		{"GET", Operation{}, plain},
 		{"SET", Operation{Write: true}, plain},
-		{"INCR", Operation{Write: true, Unrepeatable: true}, transaction},
-		{"LPOP", Operation{Write: true, Unrepeatable: true, Pops: true}, pop},
+		{"INCR", Operation{Write: true, Dependent: true}, transaction},
+		{"LPOP", Operation{Write: true, Dependent: true, Pops: true}, pop},
 		{"GET in a one-slot database", Operation{OneSlotDB: true}, plain},
 		{"SET in a one-slot database", Operation{Write: true, OneSlotDB: true}, transaction},
 		{"EVAL_RO or WATCH in one slot", Operation{Compound: true}, plain},

@@ -57,7 +57,7 @@ func (t *Trail) Link(m *wire.Write) {
 	s, p := t.lock(m.Partition)
 	defer s.mu.Unlock()
 	m.Previous = max(p.sent, t.start)
-	if m.Receipt != nil {
+	if m.ProvesReceipts() {
 		p.sent = m.Last
 	}
 }
@@ -101,7 +101,7 @@ func (t *Trail) follow(from object.NodeID, m *wire.Write) {
 		p.unvouched = max(p.unvouched, m.Previous)
 	}
 	p.receipt, p.vouched = m.Previous, max(p.vouched, m.Last)
-	if m.Receipt == nil {
+	if !m.ProvesReceipts() {
 		return
 	}
 	p.receipt = m.Last

@@ -196,8 +196,9 @@ func (x *Executor) decide(t *Step, op command.Op, at Location, split route.Split
 		OneSlotDB: object.DBSet(x.shared.opt.Layout).Has(t.DB),
 	}
 	if t.write && !x.Topology.Standalone() { // the test only saves time
-		facts.Compound, facts.Unrepeatable = t.compound(op), !t.overwrites()
-		facts.Pops = facts.Unrepeatable && t.hasPop()
+		reads := op.Reads()
+		facts.Compound, facts.Dependent = t.compound(reads.Keys), !reads.Blind
+		facts.Pops = facts.Dependent && t.hasPop()
 	}
 	return decision{x.choose(&facts, at.Slot), levels}
 }

@@ -11,14 +11,6 @@ import (
 
 var _ cluster.ClientOp = (*Step)(nil)
 
-// overwrites reports whether the step consists of plain overwrites.
-func (t *Step) overwrites() bool {
-	if t.body == nil && t.Command != nil {
-		return command.Overwrites(t.forwarded())
-	}
-	return command.Overwrites(t.commands()...)
-}
-
 // hasPop reports whether any command of the step is a pop. The commands of its scripts do not count.
 func (t *Step) hasPop() bool {
 	pops := func(c command.Invocation) bool { return command.RecoveryOf(c) == command.ByRenewal }

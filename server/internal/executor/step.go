@@ -148,11 +148,11 @@ func (t *Step) Reset() {
 }
 
 // compound returns route.Operation.Compound. The writes of a Group are separate commands to their client.
-func (t *Step) compound(op command.Op) bool {
+func (t *Step) compound(keys []object.KeyRef) bool {
 	if t.body != nil {
 		return !t.grouped
 	}
-	return len(op.Reads().Keys) > 1
+	return len(keys) > 1
 }
 
 func (t *Step) kind() int {

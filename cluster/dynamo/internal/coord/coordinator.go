@@ -49,6 +49,8 @@ func (co *Coordinator) NodeDied(now timing.Time, op *inflight.Op, node object.No
 	case i < 0 || i == op.Self:
 	case op.Phase == inflight.Gathering:
 		co.readFailed(now, op, i)
+	case op.Phase == inflight.Offering:
+		co.offerFailed(now, op, i)
 	case op.Replicate.Sent != nil && op.Replicate.Covered>>op.Replica(i)&1 == 0:
 		co.missed(now, op, i)
 	}
@@ -56,6 +58,10 @@ func (co *Coordinator) NodeDied(now timing.Time, op *inflight.Op, node object.No
 
 // Tick does what is due for an operation.
 func (co *Coordinator) Tick(now timing.Time, op *inflight.Op) {
+	if op.Phase == inflight.Offering {
+		co.tickOffer(now, op)
+		return
+	}
 	for i := 0; i < len(op.Replicate.Deposits); {
 		d := op.Replicate.Deposits[i]
 		if d.Due > now {
@@ -76,24 +82,13 @@ func (co *Coordinator) Tick(now timing.Time, op *inflight.Op) {
 	if op.Gather.HedgeAt != 0 && op.Gather.HedgeAt <= now {
 		co.hedge(now, op)
 	}
-	if op.Restamp.Waits && op.Restamp.At <= now {
-		op.Restamp.Waits = false
-		co.restamp(now, op)
-		return
-	}
 	co.ops.FinishLingering(op)
 }
 
 // Expire ends an operation at its deadline: the client is told that nobody knows, and replicas that have not acked get a
 // hint.
 func (co *Coordinator) Expire(now timing.Time, op *inflight.Op) {
-	if op.Req != nil {
-		co.Stats.Timeouts++
-		co.ops.Answer(op.Req, op.TimeoutError(), 0)
-		op.DropRequest()
-		op.Reads = object.ReadSet{}
-		co.ops.EndRestamp(op)
-	}
+	co.timeOut(op)
 	if op.Watcher != nil {
 		op.Watcher.Abandon()
 	}
@@ -113,6 +108,17 @@ func (co *Coordinator) Expire(now timing.Time, op *inflight.Op) {
 	if len(op.Replicate.Deposits) == 0 {
 		co.ops.End(op)
 	}
+}
+
+// timeOut answers the client of an operation at its deadline, if it still waits.
+func (co *Coordinator) timeOut(op *inflight.Op) {
+	if op.Req == nil {
+		return
+	}
+	co.Stats.Timeouts++
+	co.ops.Answer(op.Req, op.TimeoutError(), 0)
+	op.DropRequest()
+	op.Reads = object.ReadSet{}
 }
 
 // NextFallback returns the next live node off the list that has no part in op yet; with op nil this node is one too.

@@ -45,15 +45,12 @@ func (co *Coordinator) fail(now timing.Time, op *inflight.Op, err error) {
 }
 
 // Apply evaluates the operation on this node's rows as they are now, with the gathered rows merged into them. It stores what
-// changed and sends whole rows to all replicas. All of it is one step: nothing comes in between.
+// changed and sends whole rows to all replicas. All of it is one step: nothing comes in between. A blind write at QUORUM or above is
+// only sent: see tentative.go.
 func (co *Coordinator) Apply(now timing.Time, op *inflight.Op) error {
 	r := op.Req
 	if err := co.Merge(op); err != nil {
 		return err
-	}
-	var own []bool
-	if op.Gather.Read != nil && len(co.ops.Blind) > 0 {
-		own = co.latestAreOwn(r.Exec.View.Keys)
 	}
 	stamp, err := eval.Run(r, co.Env, &op.Reads)
 	if err != nil {
@@ -72,11 +69,11 @@ func (co *Coordinator) Apply(now timing.Time, op *inflight.Op) error {
 	if err := co.PrepareWrite(op, r.WriteLevel, send); err != nil {
 		return err
 	}
-	co.Out.Stored(r.Op)
-	co.overtake(op, own)
-	if op.Blind {
-		co.ops.Blind = append(co.ops.Blind, op)
+	if op.Blind && co.Place.NeedsPermission(r) {
+		co.offer(now, op, send)
+		return nil
 	}
+	co.Out.Stored(r.Op)
 	co.storeAndSend(now, op, wire.ReasonClient, send)
 	return nil
 }
@@ -102,7 +99,7 @@ func (co *Coordinator) Evaluated(op *inflight.Op, stamp object.Stamp) (send []bo
 	if op.Req.PastLimit(stamp) {
 		return nil, request.ErrPastLimit
 	}
-	op.Replicate.Stamp, op.Restamp.First, op.Replicate.Ticks = stamp, stamp, max(op.Reads.Ticks, 1)
+	op.Replicate.Stamp, op.Replicate.Ticks = stamp, max(op.Reads.Ticks, 1)
 	return co.unconfirmed(op, op.Req.Exec.View.Keys), nil
 }
 
@@ -348,7 +345,7 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 			co.actors.note(ref, &k.Row)
 		}
 		m.Rows = op.AppendSent(m.Rows, i, ref, stored)
-		if op.Gather.Read != nil || op.Restamp.Above != nil {
+		if op.Gather.Read != nil {
 			m.Rows = local.AppendDatabaseRow(m.Rows, ref.DB, k.Database)
 		}
 	}

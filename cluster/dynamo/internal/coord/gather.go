@@ -225,7 +225,7 @@ func (co *Coordinator) ownWhenDurable(now timing.Time, h local.Held) {
 // OwnRowsDurable counts this node's own rows, as read or as stored, toward the level.
 func (co *Coordinator) OwnRowsDurable(now timing.Time, h local.Work) {
 	op := co.ops.Find(h.Op)
-	if op == nil || op.Replicate.Attempt != h.Attempt {
+	if op == nil {
 		return
 	}
 	switch {
@@ -404,7 +404,7 @@ func (co *Coordinator) gathered(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	co.ops.Resume(op)
 	straddles := slices.ContainsFunc(r.Exec.View.Keys, func(k object.KeyState) bool { return co.expiredSince(op, &k) })
-	if op.Write || op.Gather.Rows != nil || straddles {
+	if op.Write || r.Members != nil || op.Gather.Rows != nil || straddles { // a batch may leave members out
 		co.execute(now, op)
 		return
 	}

@@ -15,41 +15,23 @@ import (
 // storeAndSend stores the view, and sends its rows. A write-back is not sent to replicas that are known to hold the rows.
 func (co *Coordinator) storeAndSend(now timing.Time, op *inflight.Op, reason wire.Reason, send []bool) {
 	m := &wire.Write{
-		Slot: op.Slot, Reason: reason, Attempt: op.Replicate.Attempt,
-		Tell:  reason == wire.ReasonClient && op.Choice.Level.Majority(co.Place.Least()),
-		Stamp: op.Replicate.Stamp, Last: op.Last(), Record: co.nextRecord(op),
+		Slot: op.Slot, Reason: reason,
+		Tell:  reason == wire.ReasonClient && !op.Blind && op.Choice.Level.Majority(co.Place.Least()),
+		Stamp: op.Replicate.Stamp, Last: op.Last(), Record: op.Req.Exec.Record,
 	}
+	co.Opts.Outbox.Replicating(m.Record)
 	co.storeView(op, op.Req.Exec.View.Keys, send, m)
 	co.ops.List(op)
 	op.Phase = inflight.Awaiting
 	co.ops.Extend(op, timing.WorkOfRows(m.Rows).Time())
 	m.Header = co.Out.Header(op.ID, op.Budget(now))
-	if op.Restamp.Overtaken != nil {
-		// Some of the rows are of later operations: they must show as well.
-		m.Stamp = op.Restamp.First
-	}
 	var skip Skip
 	if reason == wire.ReasonClient {
 		completeWrite(op, now, co.Env, m)
 	} else {
-		guard, _ := op.Role.Guard(op)
-		m.Permitted = guard != wire.GuardNone && guard != wire.GuardBallot && co.Opts.AllHave(wire.FeatureLevel8)
 		skip.Stored = holders(op, send)
 	}
 	co.Send(now, op, m, skip)
-}
-
-// nextRecord returns the record of the rows that an operation is about to store, or nil. A restamped write gets a second record, because
-// a consumer of the first may have found the write shadowed.
-func (co *Coordinator) nextRecord(op *inflight.Op) *wire.Record {
-	record := op.Req.Exec.Record
-	if former := op.Record(); former != nil {
-		co.Opts.Outbox.Abandoned(former)
-		record = new(*former)
-		record.Stamp = op.Replicate.Stamp
-	}
-	co.Opts.Outbox.Replicating(record)
-	return record
 }
 
 // Skip names the replicas that need no Write.
@@ -61,7 +43,7 @@ type Skip struct {
 // Send sends a Write to every replica, or to the fallback that stands in for it, and begins to count the acks.
 // REQUIRES: the operation is listed, and its tally is started.
 func (co *Coordinator) Send(now timing.Time, op *inflight.Op, m *wire.Write, skip Skip) {
-	op.Replicate.Sent, op.Restamp.Waits = m, false
+	op.Replicate.Sent = m
 	op.Replicate.Covered = 1 << op.Replica(op.Self)
 	if op.From == local.FromHints {
 		op.Replicate.Covered = 1<<op.Replicas - 1
@@ -98,14 +80,12 @@ func (co *Coordinator) Send(now timing.Time, op *inflight.Op, m *wire.Write, ski
 		co.Counted(now, op, verdict)
 		return
 	}
-	co.ownWhenDurable(now, local.Held{Op: op.ID, Stored: true, Attempt: op.Replicate.Attempt})
+	co.ownWhenDurable(now, local.Held{Op: op.ID, Stored: true})
 }
 
 // completeWrite adds what replicas need to know of a client's plain write.
 func completeWrite(op *inflight.Op, now timing.Time, en *local.Env, m *wire.Write) {
-	guard, _ := op.Role.Guard(op)
-	m.Receipt, m.Guarded = op.Req.Receipt(), op.Blind && guard != wire.GuardNone
-	m.Permitted = !m.Guarded && en.Place.NeedsPermission(op.Req) && en.Opts.AllHave(wire.FeatureLevel8)
+	m.Receipt, m.Permitted = op.Req.Receipt(), en.Place.NeedsPermission(op.Req)
 	m.Frees = !op.Req.Exec.AddsData()
 	en.NoteOwnWrite(m)
 	if op.Blind || en.Single {
@@ -177,11 +157,15 @@ func (co *Coordinator) ReceiveWriteReply(now timing.Time, from object.NodeID, m 
 		return
 	}
 	i := op.Index(from)
-	if i < 0 || i == op.Self || m.Attempt != op.Replicate.Attempt {
+	if i < 0 || i == op.Self {
 		return
 	}
 	if m.Status != wire.StatusEpoch {
 		co.Out.FinishWrite(op.ID, from)
+	}
+	if op.Phase == inflight.Offering {
+		co.receiveVerdict(now, op, i, m)
+		return
 	}
 	replica := op.Replica(i)
 	switch m.Status {
@@ -189,10 +173,17 @@ func (co *Coordinator) ReceiveWriteReply(now timing.Time, from object.NodeID, m 
 		op.Replicate.Covered |= 1 << replica
 		op.DropDeposit(replica)
 		co.Counted(now, op, op.Ack(i))
-	case wire.StatusShadowed:
-		op.Replicate.Covered |= 1 << replica
-		co.shadowed(now, op, i, m)
 	case wire.StatusLocked:
+		op.Role.Locked(now, op)
+		if op.Tentative.Try.Born != 0 { // it has refused the offer, which the other follower has taken
+			co.Out.Send(from, op.Replicate.Sent)
+			return
+		}
+		fallthrough
+	case wire.StatusShadowed: // the write has gathered, so the change that shadows it is concurrent
+		if err := co.MergeRows(op.Slot, m.Rows); err != nil {
+			co.Out.Event(local.Event{Kind: local.EventCorrupt, Peer: from, Err: err})
+		}
 		op.Replicate.Covered |= 1 << replica
 		co.Counted(now, op, op.Fail(i))
 	case wire.StatusEpoch:

@@ -24,6 +24,8 @@ func (co *Coordinator) Switch(now timing.Time, op *inflight.Op) {
 		}
 	case inflight.Gathering, inflight.AwaitingPermission, inflight.Queued, inflight.Confirming:
 		co.dispatcher.BeginAgain(now, op)
+	case inflight.Offering:
+		co.offerAgain(now, op)
 	case inflight.Awaiting:
 		if op.Req == nil { // only its Watcher waits, and will have the rows sent again
 			co.settleLingering(op)
@@ -36,7 +38,7 @@ func (co *Coordinator) Switch(now timing.Time, op *inflight.Op) {
 }
 
 // carryOver makes an operation whose rows were sent wait for the owners of the new ring. Acks of nodes that are still owners
-// count, unless countsAnew; the other owners are sent the same rows. This node may be no owner any more: then it only counts.
+// count; the other owners are sent the same rows. This node may be no owner any more: then it only counts.
 func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 	if op.From == local.FromHints {
 		// A fallback coordinates for owners that could not be reached. The new ring may have others.
@@ -50,29 +52,19 @@ func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 		return
 	}
 	old := *op
-	anew := co.countsAnew(op)
 	co.adoptOwners(op)
 	if err := co.restart(op, &old); err != nil {
 		co.ops.Timeout(op) // the new lists can never meet its level
 		co.settleLingering(op)
 		return
 	}
-	if op.Self < 0 {
-		// An operation that is restamped must be stored here.
-		op.Blind, op.Restamp.Waits = false, false
-		co.ops.EndRestamp(op)
-	}
 	m := *op.Replicate.Sent
 	m.Header = co.Out.Header(op.ID, op.Budget(now))
 	op.Replicate.Sent = &m
-	if anew {
-		op.Replicate.Attempt++
-		m.Attempt = op.Replicate.Attempt
-	}
 	for i, id := range op.IDs {
 		was := slices.Index(old.IDs[:old.Replicas], id) // -1: it was no owner
 		switch {
-		case !anew && was >= 0 && old.Tally.Acked(was):
+		case was >= 0 && old.Tally.Acked(was):
 			op.Ack(i)
 		case i == op.Self:
 			// Its own rows count once they are durable. But not where the store refused them, nor where it was no owner in
@@ -89,12 +81,7 @@ func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 			co.Out.Send(id, op.Replicate.Sent)
 		}
 	}
-	verdict := op.Verdict(op.Tally.Verdict(), op.Replicate.Shown.Verdict())
-	if anew && verdict == quorum.Pending && op.Self >= 0 {
-		co.ownWhenDurable(now, local.Held{Op: op.ID, Stored: true, Attempt: op.Replicate.Attempt})
-		return
-	}
-	co.Counted(now, op, verdict)
+	co.Counted(now, op, op.Verdict(op.Tally.Verdict(), op.Replicate.Shown.Verdict()))
 }
 
 // outlivesPermission reports whether a former owner's write is still under way when a later plan puts another node on the preference
@@ -105,33 +92,6 @@ func outlivesPermission(op *inflight.Op, pl *local.Placement) bool {
 	}
 	known := listed(op.IDs, op.Nodes[:op.Replicas], quorum.Before)
 	return slices.ContainsFunc(pl.IDs[:pl.Lead], func(id object.NodeID) bool { return !slices.Contains(known, id) })
-}
-
-// countsAnew reports whether the acks of a blind operation stop counting. An ack says that the rows are durable at a replica,
-// and that nothing there shadows them. The first stays true. The second must come from a majority of one list, the one by which
-// the operation began: only that majority meets the one that acked an earlier write. A new owner may ack before it has copied
-// the earlier write:
-//
-//	V is acked by b and c. Then a begins W, and stamps it below V, for its clock is behind
-//	copying    d and e ack W: they lack V. Then they copy it
-//	stable     a, d and e hold W, and show V
-//
-// This node's own rows are not looked at again: had they held V, W would have been stamped above it.
-func (co *Coordinator) countsAnew(op *inflight.Op) bool {
-	if !op.Reads.Blind {
-		return false // it has seen what was acked before
-	}
-	if op.Restamp.Owners == nil {
-		op.Restamp.Owners = listed(op.IDs, op.Nodes[:op.Replicas], quorum.Before)
-	}
-	for _, of := range [...]quorum.Lists{quorum.Before, quorum.After} {
-		list := listed(co.Place.IDs, co.Place.Replicas, of)
-		if len(list) == len(op.Restamp.Owners) && !slices.ContainsFunc(list, func(id object.NodeID) bool { return !slices.Contains(op.Restamp.Owners, id) }) {
-			return false
-		}
-	}
-	op.Restamp.Owners = listed(co.Place.IDs, co.Place.Replicas, quorum.Before)
-	return true
 }
 
 // listed returns who of some nodes is on a list.

@@ -47,6 +47,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	r.Exec.In.Alone, r.Exec.In.First = en.Alone, en.Place.First && !r.Exec.In.Bypass
 	r.Exec.In.MayDiverge = !en.Single && !en.Place.NeedsPermission(r) && !allAlive(en)
 	r.Exec.In.NewFirst = en.Place.NewFirst()
+	r.Exec.In.Ordered = r.InRegister() && !r.Exec.In.Bypass && (r.Exec.In.First || en.Opts.UpgradeFinished())
 	changed := r.Exec.Step(r.Op, stamp, en.Host.Random())
 	if err := r.WantsMore(); err != nil {
 		return object.Stamp{}, err

@@ -53,7 +53,7 @@ func (op *Op) DropRequest() {
 	if op.Req != nil {
 		op.limit = timeLimit{at: op.Deadline(), waited: op.Req.BusyWait}
 	}
-	op.Req, op.Restamp.Waits = nil, false
+	op.Req = nil
 }
 
 // postpone lets the operation last up to t longer, and returns how much longer it lasts.

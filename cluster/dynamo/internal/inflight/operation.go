@@ -20,6 +20,7 @@ type Phase uint8
 const (
 	Gathering          Phase = iota + 1 // the rows of other replicas, to be evaluated on
 	AwaitingPermission                  // the decision which node runs it (dynamo/permission.go)
+	Offering                            // a follower's verdict on its tentative write (coord/tentative.go)
 	Awaiting                            // the acks that its level needs
 	Forwarding                          // the reply of the node that it was forwarded to
 	Queued                              // a ballot, and the locks of its keys (txn/transactions.go)
@@ -32,10 +33,9 @@ const (
 // Op is a request under way with other nodes. It outlives the answer, which is given as soon as the level is met:
 // replicas that have not acked by the deadline get a hint.
 //
-//	             gather? ──> gathering ──Won──┐
-//	Begin ──┤                                 ├─> evaluate, store, send ──> awaiting ──Won──> answer, lingering ──> gone
-//	             blind ───────────────────────┘                               │  ^ └─Lost──> TIMEOUT, lingering
-//	                                                                          └──┘ shadowed: restamped above what shadows it
+//	        ┌─ gathering ──Won──> evaluate, store, send ─────────┐
+//	Begin ──┼─ blind, below QUORUM: evaluate, store, send ───────┼─> awaiting ─┬─Won──> answer, lingering ──> gone
+//	        └─ blind: evaluate, send ──> offering ──ack──> store ┘             └─Lost──> TIMEOUT, lingering
 type Op struct {
 	ID     uint64         // names it in messages
 	Req    *request.Call  // nil once it was answered
@@ -44,7 +44,7 @@ type Op struct {
 	Listed bool         // it is in Table.All
 	Write  bool         // Request.Write
 	Flush  bool         // it only raises the tombstones of databases
-	Blind  bool         // it writes what it has not read, and may still be restamped
+	Blind  bool         // it writes what it has not read
 	From   local.Source // which rows this node reads and writes: its data, or as a fallback its hints
 	Slot   object.Slot
 
@@ -64,7 +64,7 @@ type Op struct {
 
 	Gather    gather
 	Replicate replicate
-	Restamp   Restamp
+	Tentative Tentative
 	Forward   forward
 
 	Role    Role    // nil unless it is evaluated at this node
@@ -120,9 +120,8 @@ type gather struct {
 
 // replicate is how far the rows of an operation have got. Stamp and Ticks are set by the evaluation, all else once rows are sent.
 type replicate struct {
-	Stamp    object.Stamp // of the latest attempt; without a node when the operation changed nothing
+	Stamp    object.Stamp // without a node when the operation changed nothing
 	Ticks    int          // how many clock readings the operation uses, from stamp on
-	Attempt  uint8        // acks of an earlier attempt do not count
 	Sent     *wire.Write  // to the replicas; nil: nothing yet
 	Covered  NodeSet      // the replicas that have the rows, or for which a hint is kept
 	Spared   NodeSet      // the impaired replicas among them that were not sent the rows
@@ -137,17 +136,15 @@ type replicate struct {
 	Shown       quorum.Tally
 }
 
-// Restamp is what it takes to restamp a blind write (coord/restamp.go). It holds while the client waits.
-type Restamp struct {
-	First object.Stamp      // of the first attempt
-	Times int               // how often it was restamped
-	Above []object.KeyState // by key: what shadows it at replicas, merged; nil: nothing does
-	// Overtaken names, by key, the later operation of this primary that wrote the key; 0: none. It is nil while there is none
-	// for any key.
-	Overtaken []uint64
-	Waits     bool            // until a later operation was restamped
-	At        timing.Time     // when to look whether it was
-	Owners    []object.NodeID // the list whose acks say that nothing shadows it; nil: the one that it began with (countsAnew)
+// Tentative is the state of a blind write that the followers store first (coord/tentative.go). It is zero for any other operation.
+type Tentative struct {
+	Try   request.Try     // names the write in its recovery
+	Keys  []object.KeyRef // locked while the phase is Offering
+	Since ring.Epoch      // local.Placement.Since, when it was offered
+
+	Waiting NodeSet     // the followers that were sent the write, and may still give a verdict
+	Unknown bool        // a follower has failed without a verdict, so it may have the write
+	AgainAt timing.Time // when the write is offered again; 0: not before its deadline
 }
 
 // forward is where an operation was forwarded to. It holds in the phase forwarding.
@@ -319,8 +316,8 @@ func (op *Op) Due() timing.Time {
 	if op.Replicate.Spared != 0 {
 		at = min(at, op.Replicate.SparedTo)
 	}
-	if op.Restamp.Waits {
-		at = min(at, op.Restamp.At)
+	if op.Tentative.AgainAt != 0 {
+		at = min(at, op.Tentative.AgainAt)
 	}
 	for _, d := range op.Replicate.Deposits {
 		at = min(at, d.Due)
@@ -337,7 +334,7 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 			e.Progress = request.NotStarted
 		case f.Origin.Node != 0:
 			e.Progress, e.Attempt = request.Forwarded, request.Attempt{Node: f.Tried[len(f.Tried)-1], Origin: f.Origin, After: f.Sent, Limit: f.Limit}
-			if op.Req.InRegister() {
+			if op.Req.InRegister() || f.Repeatable {
 				e.Attempt.Ring, e.Attempt.Repeatable = f.Ring, f.Repeatable
 			}
 		}
@@ -354,8 +351,9 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 	if sent := op.Replicate.Sent; sent != nil && sent.Commit != nil {
 		return &request.TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
 	}
-	if op.Restamp.Overtaken != nil && op.Restamp.Times > 0 {
-		return &request.TimeoutError{Acks: op.acks()} // its latest stamp may be above a later write, which a repeat would undo
+	if try := op.Tentative.Try; try.Born != 0 {
+		a := request.Attempt{Node: stamp.Node, Origin: try.Origin, After: try.Born, Ring: op.Forward.Ring, Repeatable: try.Node != 0}
+		return &request.TimeoutError{Acks: op.acks(), Progress: request.Proposed, Attempt: a}
 	}
 	return &request.TimeoutError{Acks: op.acks(), Progress: request.Stored, Attempt: request.Attempt{Node: stamp.Node, After: stamp.HLC - 1, Limit: op.Last()}}
 }

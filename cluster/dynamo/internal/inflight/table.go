@@ -18,7 +18,7 @@ type Table struct {
 	*local.Env
 	*Memory // the partition's own, or that of a Workspace
 	All     List
-	Blind   []*Op  // the blind writes that may still be restamped
+	Offered []*Op  // the operations in the phase Offering
 	Locks   Locker // nil until the partition has a transaction
 }
 
@@ -55,7 +55,7 @@ const maxLingering = 8
 
 // Drained reports whether this node has no write under way that needs the permission to write.
 func (ot *Table) Drained() bool {
-	if ot.Locks != nil && ot.Locks.Uncounted() {
+	if len(ot.Offered) > 0 || ot.Locks != nil && ot.Locks.Uncounted() {
 		return false
 	}
 	return !slices.ContainsFunc(ot.All.Entries, func(e Entry) bool {
@@ -136,7 +136,7 @@ func (ot *Table) End(op *Op) {
 		ot.All.Remove(op.ID)
 		ot.Agenda.Stale = true
 		ot.Out.FinishWrite(op.ID, local.EveryNode)
-		ot.EndRestamp(op)
+		ot.EndOffer(op)
 	}
 	if op.Lock != nil {
 		op.Lock.Release()
@@ -162,10 +162,28 @@ func (ot *Table) Recycle(op *Op) {
 	ot.Free = append(ot.Free, op)
 }
 
-// EndRestamp is for an operation that will not be restamped.
-func (ot *Table) EndRestamp(op *Op) {
-	if i := slices.Index(ot.Blind, op); i >= 0 {
-		ot.Blind = slices.Delete(ot.Blind, i, i+1)
+// Offers reports whether a tentative write has one of the keys.
+func (ot *Table) Offers(keys []object.KeyRef) bool {
+	var index local.RefIndex
+	isAsked := func(k object.KeyRef) bool { return index.Find(keys, k) >= 0 }
+	return slices.ContainsFunc(ot.Offered, func(op *Op) bool { return slices.ContainsFunc(op.Tentative.Keys, isAsked) })
+}
+
+// Recall is Env.Recall, except that this node abstains while the write is tentative.
+func (ot *Table) Recall(m *wire.Recall) *wire.Recalled {
+	reply := ot.Env.Recall(m)
+	for _, op := range ot.Offered {
+		if try := op.Tentative.Try; try.Origin == m.Origin || m.Origin == (wire.Origin{}) {
+			reply.Horizon = max(reply.Horizon, try.Born+1)
+		}
+	}
+	return reply
+}
+
+// EndOffer frees the keys of a tentative write.
+func (ot *Table) EndOffer(op *Op) {
+	if i := slices.Index(ot.Offered, op); i >= 0 {
+		ot.Offered = slices.Delete(ot.Offered, i, i+1)
 		if ot.Locks != nil && ot.Locks.Waiting() {
 			ot.Locks.Kick()
 		}
@@ -176,7 +194,6 @@ func (ot *Table) EndRestamp(op *Op) {
 func (ot *Table) Linger(op *Op) {
 	op.DropRequest()
 	op.Reads = object.ReadSet{} // the request's
-	ot.EndRestamp(op)
 	if op.Lock != nil {
 		op.Lock.Release()
 		op.Lock = nil
@@ -295,7 +312,7 @@ func (ot *Table) MayRunScript() bool {
 // PrefetchLists prefetches the lists that an operation with other nodes reads and extends.
 func (ot *Table) PrefetchLists() {
 	prefetch.Front(ot.All.Entries)
-	prefetch.Front(ot.Blind)
+	prefetch.Front(ot.Offered)
 	ot.Out.PrefetchHeld()
 	prefetch.Front(ot.Place.IDs)
 	prefetch.Front(ot.Place.Replicas)

@@ -48,8 +48,7 @@ type Work struct {
 	Op   uint64
 	Node object.NodeID
 	// of own rows: what they count for
-	Stored  bool
-	Attempt uint8
+	Stored bool
 }
 
 // Add adds work behind all other work.

@@ -94,6 +94,9 @@ func (en *Env) IsPrimary() bool {
 	return en.Place.Leads() && en.PrimaryIndex() == en.Place.Self
 }
 
+// OffersWrites reports whether the first replica may run blind writes as tentative writes.
+func (en *Env) OffersWrites() bool { return en.Place.TwoDecide() && en.Opts.UpgradeFinished() }
+
 // BusyUntil is Options.BusyUntil, or 0 without that option.
 func (en *Env) BusyUntil(id object.NodeID) timing.Time {
 	if en.Opts.BusyUntil == nil {
@@ -208,7 +211,9 @@ func (en *Env) NoteOwnWrite(m *wire.Write) {
 	if en.Opts.LinkWrite != nil {
 		en.Opts.LinkWrite(m)
 	}
-	en.KeepReceipt(m)
+	if m.ProvesReceipts() {
+		en.KeepReceipt(m)
+	}
 }
 
 // KeepReceipt passes a Write to the driver if it has receipts.
@@ -331,7 +336,8 @@ func (en *Env) Repeatable() bool { return en.Opts.Receipts != nil }
 
 // ReceiptGaps records for which transactions of a partition the node's receipts prove nothing.
 type ReceiptGaps struct {
-	// A transaction that was born before horizon may have run without a receipt: at the only replica, or before this node became an owner.
+	// A transaction that was born before horizon may have run without a receipt: at the only replica, before this node became an owner, or
+	// as a tentative write whose outcome this node has not learned.
 	Horizon object.HLC
 	// A transaction that was born before searched may have a committed repeat.
 	searched object.HLC
@@ -340,6 +346,9 @@ type ReceiptGaps struct {
 // NoteSearch records that the receipt of a transaction was searched, so a repeat may follow.
 func (g *ReceiptGaps) NoteSearch(born object.HLC) { g.searched = max(g.searched, born+1) }
 
+// Searched reports whether a transaction may have a committed repeat.
+func (g *ReceiptGaps) Searched(born object.HLC) bool { return born < g.searched }
+
 // AdmitAlone decides whether a try may run at the only replica, which neither looks for receipts nor keeps them.
 func (g *ReceiptGaps) AdmitAlone(try request.Try) error {
 	switch {
@@ -347,15 +356,16 @@ func (g *ReceiptGaps) AdmitAlone(try request.Try) error {
 		return nil
 	case try.Number > 0:
 		return request.ErrUnanswerable
-	case try.Born < g.searched:
+	case g.Searched(try.Born):
 		return request.ErrOtherTry
 	}
 	g.Horizon = max(g.Horizon, try.Born+1)
 	return nil
 }
 
-// Recall answers a question from this node's receipts.
+// Recall answers a question from this node's receipts. The answer is also a promise to take no tentative write of that transaction any more.
 func (en *Env) Recall(m *wire.Recall) *wire.Recalled {
+	en.Receipts.NoteSearch(m.Born)
 	if en.Opts.Receipts == nil {
 		return &wire.Recalled{Horizon: en.Host.Now()}
 	}

@@ -131,7 +131,8 @@ type Options struct {
 	// Errors words the errors of forwarded operations without Needs.Errors, such as the steps of a spanning transaction.
 	// nil: they are sent as their Error text.
 	Errors request.ErrorWriter
-	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it receives.
+	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it
+	// receives, if wire.Write.ProvesReceipts.
 	KeepReceipt func(*wire.Write)
 	// LinkWrite may set Previous in each plain write that this node has stamped, before it is sent; nil: no write has Previous.
 	LinkWrite func(*wire.Write)
@@ -197,8 +198,6 @@ type Limits struct {
 	// AuditRows is how many stored rows one question compares (default 512). AuditBytes is after how many bytes an audit stores its
 	// position (default 16 MiB).
 	AuditRows, AuditBytes int
-	// Reissues is how often an operation is restamped above what shadows it (default 4).
-	Reissues int
 	// TellRecent is from how many elements of a key on replicas that differ send each other recent changes in place of all (default 512).
 	TellRecent int
 	// PackBytes is how many bytes the elements of a key may take inside its key row (default 1 KiB), twice as many where they are few. More
@@ -244,6 +243,8 @@ type MemberCheckpoints interface {
 type ReceiptLog interface {
 	// Recall answers a question. The answer has no header, and belongs to the caller.
 	Recall(*wire.Recall) *wire.Recalled
+	// Has reports whether this very run of a tentative write has left its receipt.
+	Has(*wire.Write) bool
 	// Import adds all receipts with which another node has answered. It returns false if they are malformed.
 	Import(body []byte) bool
 }
@@ -267,7 +268,6 @@ func (l Limits) withDefaults() Limits {
 	setDefault(&l.CacheGrace, 600_000*timing.Millisecond)
 	setDefault(&l.AuditRows, 512)
 	setDefault(&l.AuditBytes, 16<<20)
-	setDefault(&l.Reissues, 4)
 	setDefault(&l.TellRecent, rows.LongElements)
 	setDefault(&l.PackBytes, object.PackMax)
 	setDefault(&l.StringBytes, rows.DefaultStringBytes)

@@ -64,6 +64,9 @@ type Undo struct {
 	Unread  error            // of a read that the batch needed for a count or an index, so it must not be stored
 	Audit   bool             // the batch is that of AuditRecord.PutAlone
 	Adds    bool             // the register has got an entry
+	// Receipted is a tentative write whose rows the step has merged. Its receipt is kept after the step, unless the store refuses the rows.
+	Receipted *wire.Write
+	Decided   bool // the batch has a tentative write of this node, which a follower has stored
 	// The step has evaluated a write that adds no data, or a write that does.
 	Frees, Grows bool
 	// The time of a step that begins a round of the register, applies or carries an entry, or settles the register; 0 for any other step.
@@ -319,10 +322,9 @@ type Held struct {
 	Message Envelope      // to send; without a Message: none
 	Request *request.Call // to answer
 	Op      uint64        // an operation whose own rows count from then on; 0: none
-	Attempt uint8
-	Stored  bool   // op has stored these rows, and not only read them
-	Waiter  Waiter // to notify
-	Token   uint64 // for waiter
+	Stored  bool          // op has stored these rows, and not only read them
+	Waiter  Waiter        // to notify
+	Token   uint64        // for waiter
 }
 
 // Waiter is a role that goes on once a batch is durable.
@@ -332,7 +334,7 @@ type Waiter interface {
 
 // Work is what a held entry of an operation comes to.
 func (h *Held) Work() Work {
-	return Work{Kind: WorkOwnRows, Op: h.Op, Stored: h.Stored, Attempt: h.Attempt}
+	return Work{Kind: WorkOwnRows, Op: h.Op, Stored: h.Stored}
 }
 
 // Queue holds things in the order of their batches.

@@ -32,6 +32,14 @@ func (pl *Placement) Least() int { return min(pl.Lead, int(pl.Other)) }
 // Most returns how many owners the longer list has.
 func (pl *Placement) Most() int { return max(pl.Lead, int(pl.Other)) }
 
+// MaxDecisiveOwners is the largest number of owners of which two are a majority.
+const MaxDecisiveOwners = 3
+
+// TwoDecide reports whether the primary and any other owner are a majority.
+func (pl *Placement) TwoDecide() bool {
+	return len(pl.IDs) > 1 && len(pl.IDs) <= MaxDecisiveOwners && len(pl.Ring.Moving(pl.Number)) == 0
+}
+
 // dcOf returns the datacenter of this node, whose id is self.
 func (pl *Placement) dcOf(self object.NodeID) string {
 	if pl.Self >= 0 {

@@ -111,8 +111,8 @@ func (rs Reserve) neededByReads() bool {
 	return rs.needed() || dc != "" && rs.lacks(quorum.Choice{Level: quorum.LocalQuorum}, dc)
 }
 
-// MayUseReserve reports whether a full disk should accept the step's writes. restamped says that they are those of a write which is restamped.
-func (en *Env) MayUseReserve(restamped bool) bool {
+// MayUseReserve reports whether a full disk should accept the step's writes.
+func (en *Env) MayUseReserve() bool {
 	rs, u := Reserve{en}, &en.Out.Undo
 	switch {
 	case u.Frees:
@@ -131,7 +131,7 @@ func (en *Env) MayUseReserve(restamped bool) bool {
 		return rs.takes(u.ReplyTo, u.Write)
 	case u.Moves:
 		return u.Repairs && rs.catchesUp()
-	case restamped, len(en.Out.Ready.Hints) > 0: // a write that this node has stored before
+	case u.Decided, len(en.Out.Ready.Hints) > 0: // a write that this node has admitted before
 		return true
 	}
 	return rs.neededByReads() // rows that an operation has gathered

@@ -227,6 +227,9 @@ func (en *Env) MergeRows(slot object.Slot, rows []wire.Row) error {
 	return en.mergeWrite(&wire.Write{Slot: slot, Rows: rows}, nil)
 }
 
+// MergeOwnWrite merges the rows of this node's tentative write into its own. An error discards the batch.
+func (en *Env) MergeOwnWrite(m *wire.Write) error { return en.mergeWrite(m, nil) }
+
 // MergeEntry merges the rows of a committed entry into this node's own. merged is that of MergeKeys. An error discards the batch.
 func (en *Env) MergeEntry(e *wire.Entry, merged func(object.KeyRef, *object.KeyState)) error {
 	return en.mergeWrite(WriteOf(wire.Header{}, e), merged)
@@ -250,6 +253,9 @@ func (en *Env) mergeWrite(m *wire.Write, merged func(object.KeyRef, *object.KeyS
 	}
 	return err
 }
+
+// ErrShadowed says that a tentative write was not stored, because a later change of another node would hide it or rest on it.
+var ErrShadowed = errors.New("dynamo: the tentative write is shadowed")
 
 // MergeKeys loads the keys of rows, merges the rows into them and adds what changed to the batch. It returns the rows as
 // states, in the order of the keys. merged is called with each key before it is stored; it may be nil.
@@ -297,6 +303,9 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 		lost, err := k.Merge(&states[i])
 		if err != nil {
 			return nil, fmt.Errorf("merge key: %w", err)
+		}
+		if m.Born != 0 && k.Shadows(&states[i].Row, states[i].Elements, m.Stamp, m.Last) {
+			return nil, ErrShadowed
 		}
 		k.Row.Value.TakeBytes(&states[i].Row.Value) // or a new expiry would need the stored string
 		en.Conflict(lost, reads.Keys[i])

@@ -10,8 +10,6 @@ type Stats struct {
 	Timeouts      uint64 // operations of unknown outcome
 	Lost          uint64 // of those, the ones that ended before their deadline: too many had failed or refused
 	Overloaded    uint64
-	Reissues      uint64 // restamps of shadowed writes
-	Unclear       uint64 // shadowed by what may have seen the operation: no ack, and not restamped
 	Differing     uint64 // reads and gathers that found replicas apart
 	WriteBacks    uint64 // answers that waited until a quorum held what they show
 	Speculations  uint64 // hedged reads: they asked more replicas because one was late

@@ -44,12 +44,13 @@ type TryState struct {
 	Syncs        int         // how many syncs it has waited for; a useless sync counts several times
 	Rereads      int         // how often it has begun again after replicas differed
 
-	Age       object.Stamp // its place in the lock queue; zero: it has not been there
-	Origin    wire.Origin  // names the receipt of a transaction that this node's own client waits for
-	Offer     Carrier      // the decisive round that carries its reply; nil: none
-	Members   []*Call      // of a batch
-	Allowance timing.Time  // how much time it had when it got its Age
-	Slack     timing.Time  // how much later the limit is, since large work has used up earlier limits
+	Age       object.Stamp  // its place in the lock queue; zero: it has not been there
+	Holder    object.NodeID // has the receipt of an earlier try, which may have been a tentative write; 0: none was found
+	Origin    wire.Origin   // names the receipt of a transaction that this node's own client waits for
+	Offer     Carrier       // the decisive round that carries its reply; nil: none
+	Members   []*Call       // of a batch
+	Allowance timing.Time   // how much time it had when it got its Age
+	Slack     timing.Time   // how much later the limit is, since large work has used up earlier limits
 }
 
 // CallOf returns the call of a request.
@@ -119,7 +120,7 @@ func (r *Call) EnsureRoute(c route.Cluster, reads *object.ReadSet) {
 		return
 	}
 	op := route.Operation{
-		Write: r.Write || reads.Frequency, Level: r.ReadLevel, Unrepeatable: r.Atomic, Flush: reads.Flush != 0,
+		Write: r.Write || reads.Frequency, Level: r.ReadLevel, Dependent: r.Atomic, Flush: reads.Flush != 0,
 		InTransaction: r.From.Register || r.Repeat != nil || r.SpanStep() != nil || r.HomeOp() != nil,
 	}
 	if op.Write {

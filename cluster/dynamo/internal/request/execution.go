@@ -89,7 +89,7 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 		return len(x.Mutation.Changes) > 0
 	}
 	object.PrepareChanges(x.Mutation.Changes, func(key int) *object.KeyState { return &x.View.Keys[key] })
-	x.Apply(stamp, func(int) bool { return true })
+	x.apply(stamp)
 	return len(x.Mutation.Changes) > 0
 }
 
@@ -119,23 +119,14 @@ func (x *Execution) clear() {
 	clear(x.View.Keys)
 }
 
-// Apply applies the mutation of the last Step at stamp, to the keys that which names.
-func (x *Execution) Apply(stamp object.Stamp, which func(key int) bool) {
+func (x *Execution) apply(stamp object.Stamp) {
 	for i := range x.Mutation.Changes {
 		c := &x.Mutation.Changes[i]
-		if which(c.Key) {
-			k := &x.View.Keys[c.Key]
-			at := stamp.Tick(c.Tick)
-			k.Look(at.HLC)
-			k.Apply(c, at)
-		}
+		k := &x.View.Keys[c.Key]
+		at := stamp.Tick(c.Tick)
+		k.Look(at.HLC)
+		k.Apply(c, at)
 	}
-}
-
-// Restore takes over the changes that a Step of another execution has made to a single key.
-func (x *Execution) Restore(changes []object.Change) {
-	x.Release()
-	x.Mutation.Changes = append(x.Mutation.Changes, changes...)
 }
 
 // Wrote reports whether the last Step changed a key.

@@ -25,7 +25,7 @@ func (tx *Transactions) crowded() bool {
 
 // intactHold returns the hold of a step, if its keys have been locked without a gap and two votes are a majority. tx may be nil.
 func (tx *Transactions) intactHold(id object.Stamp, s *wire.SlotStep) *hold {
-	if !tx.lends() || !tx.permission.Undisputed() || !twoDecide(&tx.Place) {
+	if !tx.lends() || !tx.permission.Undisputed() || !tx.Place.TwoDecide() {
 		return nil
 	}
 	if h := tx.lender.current(id, s.Slot); h.intact(s.Token) {

@@ -14,14 +14,6 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// maxDecisiveOwners is the largest number of owners of which two are a majority.
-const maxDecisiveOwners = 3
-
-// twoDecide reports whether the leader and any other owner are a majority.
-func twoDecide(pl *local.Placement) bool {
-	return len(pl.IDs) > 1 && len(pl.IDs) <= maxDecisiveOwners && len(pl.Ring.Moving(pl.Number)) == 0
-}
-
 // decisiveVote is a follower's vote that completes a majority, so the version is committed as soon as the vote is durable:
 //
 //	store the version and the rows ── durable ──> keep the receipts, ack, answer this node's clients
@@ -116,7 +108,7 @@ type offers struct {
 // offer implements follower.
 func (tx *Transactions) offer(now timing.Time, h wire.Header) {
 	p, o := tx.leader.proposer, tx.offers.add(now, h.ID)
-	var accepts [maxDecisiveOwners]*wire.Accept
+	var accepts [local.MaxDecisiveOwners]*wire.Accept
 	for i, id := range o.owners {
 		if i != tx.Place.Self && tx.leader.asks(id) {
 			accepts[i] = p.Accept(i)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/register"
@@ -126,7 +125,7 @@ func (l *leader) beginRound(now timing.Time) {
 	copy(l.rounds[1:], l.rounds[:])
 	l.rounds[0], l.begunAt = l.Out.NextID(), now
 	l.spares, l.toAll = !l.toAll, false
-	l.unsent = twoDecide(&l.Place) && l.light() && !l.slow && l.Out.Order == nil
+	l.unsent = l.Place.TwoDecide() && l.light() && !l.slow && l.Out.Order == nil
 	if l.unsent {
 		l.againAt = now + voteTime(l.proposer)
 		l.Agenda.Wake(l.againAt)
@@ -371,7 +370,7 @@ func (tx *Transactions) giveWay(now timing.Time, from object.NodeID, shown ...wi
 		begun := tx.detour.consider(tx.voter, from, b)
 		if begun {
 			tx.leader.end(now, nil)
-			tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Queued })
+			tx.dismissQueued()
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
@@ -42,9 +41,7 @@ func (tx *Transactions) mayLend(id object.Stamp, slot object.Slot, keys []object
 	if tx.Out.Order != nil { // the followers must not apply the entry before a long write of its keys
 		return false
 	}
-	var index local.RefIndex
-	isAsked := func(k object.KeyRef) bool { return index.Find(keys, k) >= 0 }
-	return !slices.ContainsFunc(tx.ops.Blind, func(op *inflight.Op) bool { return slices.ContainsFunc(op.Reads.Keys, isAsked) })
+	return !tx.ops.Offers(keys)
 }
 
 // Lend is wire.SlotLock. The clock's reading in the reply reaches the follower that compares, so a majority knows of a passed expiry.

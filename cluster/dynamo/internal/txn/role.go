@@ -56,6 +56,10 @@ func (tx *Transactions) gather(now timing.Time, op *inflight.Op) error {
 		return err
 	}
 	tx.gatherBehindFence(op)
+	tx.tries.gatherAtHolder(op)
+	if err := op.Tally.Check(); err != nil {
+		return err
+	}
 	if err := tx.unreadable(op); err != nil {
 		return err
 	}

@@ -67,6 +67,10 @@ var errNotCompared = errors.New("dynamo: the key was not compared")
 // transaction has found another key, or if this node's rows have changed since the comparison.
 func (tx *Transactions) evaluate(op *inflight.Op) (object.Stamp, error) {
 	r, keys := op.Req, len(op.Reads.Keys)
+	if r.Holder != 0 { // an earlier try has run
+		r.Exec.Mutation.Reset()
+		return object.Stamp{}, nil
+	}
 	if !op.Gather.Summaries {
 		return eval.Run(r, tx.Env, &op.Reads)
 	}

@@ -64,11 +64,13 @@ type Permission interface {
 	Defers() bool
 	// Undisputed reports whether this node has the permission to write, and no other owner waits for it.
 	Undisputed() bool
-	// Lacks reports whether a permission is missing, and Asking whether this node awaits answers.
+	// Lacks reports whether a permission is missing, and LacksFrom whether that of one owner is.
 	Lacks() bool
-	Asking() bool
-	// Interrupt makes Bypasses and LossCount grow.
-	Interrupt()
+	LacksFrom(object.NodeID) bool
+	// MayGoAround reports whether writes should not wait for the missing permissions.
+	MayGoAround() bool
+	// AskAgain asks the owners that could not be reached for their permission, if that is due.
+	AskAgain(now timing.Time)
 }
 
 // New returns the role without a ballot, and makes it the Locker of ops.
@@ -77,7 +79,7 @@ func New(ops *inflight.Table, co *coord.Coordinator, d Dispatcher, c Permission,
 	tx := &Transactions{Env: en, co: co, dispatcher: d, ops: ops, permission: c, voter: v, offers: offers{co: co, ops: ops}}
 	tx.homes.tx, tx.waits.tx = tx, tx
 	tx.lender = lender{tx: tx, holds: holds{Env: en, queue: &tx.queue}}
-	tx.tries = tries{Env: en, leader: &tx.leader}
+	tx.tries = tries{Env: en, leader: &tx.leader, ops: ops}
 	tx.leader = leader{Env: en, follower: tx, voter: v, hints: hints}
 	ops.Locks = tx
 	return tx
@@ -101,9 +103,12 @@ func (tx *Transactions) Step(now timing.Time) {
 	}
 	tx.queue.BeginPass(tx.stays)
 	tx.waits.check(now)
-	tx.updateFence()
+	tx.updateFence(now)
 	if invariants.Enabled {
 		tx.lender.assertLocks(l.proposer)
+	}
+	if tx.mustAwaitPermission() {
+		tx.dismissQueued()
 	}
 	if l.proposer == nil {
 		tx.needBallot(now)
@@ -135,7 +140,7 @@ func (tx *Transactions) Step(now timing.Time) {
 // needBallot takes a ballot if there is work for one. Without a majority it refuses the operations that wait.
 func (tx *Transactions) needBallot(now timing.Time) {
 	switch {
-	case len(tx.queue.Tickets) == 0 && !tx.recover:
+	case (len(tx.queue.Tickets) == 0 || tx.mustAwaitPermission()) && !tx.recover:
 	case tx.detour.inUse(tx.Env):
 		if tx.recover {
 			tx.detour.remind(now, tx.Env)
@@ -146,8 +151,13 @@ func (tx *Transactions) needBallot(now timing.Time) {
 		tx.recover = tx.recover && tx.leader.proposer == nil
 	default:
 		tx.recover = false
-		tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Queued })
+		tx.dismissQueued()
 	}
+}
+
+// dismissQueued lets the operations that wait for their turn begin again.
+func (tx *Transactions) dismissQueued() {
+	tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Queued })
 }
 
 // Receive takes an owner's vote or its receipts.

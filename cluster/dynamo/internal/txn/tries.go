@@ -19,6 +19,9 @@ import (
 //	an entry has the receipt, or an owner has it    the receipt is the answer
 //	a majority lacks the receipt                    this try runs, and earlier tries cannot be staged any more
 //	too many owners have lost their receipts        this try is refused
+//
+// The first try of a blind write may have been tentative, and only one follower may have its rows. So its receipt is the answer only after
+// the transaction has read these rows, and written them back.
 
 const (
 	// Searches are forgotten when there are more than maxSearches, or keepSearches after the last one began. Their tries then search again.
@@ -30,6 +33,7 @@ const (
 type tries struct {
 	*local.Env
 	leader *leader
+	ops    *inflight.Table
 
 	ballot wire.Ballot
 	// Invariant: a transaction that was born at since or later, and has no search, has no committed or staged repeat.
@@ -50,17 +54,18 @@ type search struct {
 	answered, lacking inflight.NodeSet // owners
 	absent            bool             // a majority lacks the receipt
 
-	found bool
-	reply []byte
-	entry *register.Proposal // that has the receipt; nil if it is dropped
-	round uint64             // proves that the receipt is not of a later ballot, whose rows a majority may still lack
+	found  bool
+	holder object.NodeID // of the receipt
+	reply  []byte
+	entry  *register.Proposal // that has the receipt; nil if it is dropped
+	round  uint64             // proves that the receipt is not of a later ballot, whose rows a majority may still lack
 }
 
 // begin is called in each step under a ballot that leads. Promises carry the clock, so the clock is above the birth of every transaction
 // that an earlier ballot has committed.
 func (t *tries) begin() {
 	if p := t.leader.proposer; t.ballot != p.Ballot() {
-		*t = tries{Env: t.Env, leader: t.leader, ballot: p.Ballot()}
+		*t = tries{Env: t.Env, leader: t.leader, ops: t.ops, ballot: p.Ballot()}
 		if !p.First() {
 			t.since = t.Host.Now()
 		}
@@ -70,7 +75,7 @@ func (t *tries) begin() {
 // permits reports whether a request may be staged now.
 func (t *tries) permits(r *request.Call) bool {
 	try := r.Try()
-	if try.Born == 0 {
+	if try.Born == 0 || r.Holder != 0 {
 		return true
 	}
 	if s := t.searches[try.Origin]; s != nil {
@@ -80,7 +85,8 @@ func (t *tries) permits(r *request.Call) bool {
 }
 
 // resolve advances the search of a request that is not permitted. It reports whether the request is to be answered, with err or from a receipt.
-func (t *tries) resolve(now timing.Time, r *request.Call) (ended bool, err error) {
+func (t *tries) resolve(now timing.Time, op *inflight.Op) (ended bool, err error) {
+	r := op.Req
 	try := r.Try()
 	s := t.searches[try.Origin]
 	if s == nil || s.try.Number < try.Number {
@@ -100,6 +106,10 @@ func (t *tries) resolve(now timing.Time, r *request.Call) (ended bool, err error
 		return true, request.ErrUnanswerable
 	}
 	r.TakeReceipt(s.reply)
+	if op.Reads.Blind && s.entry == nil {
+		r.Holder, r.Unbatched = s.holder, true
+		return false, nil
+	}
 	return true, nil
 }
 
@@ -123,7 +133,7 @@ func (t *tries) open(now timing.Time, try request.Try) *search {
 			return s
 		}
 	}
-	t.count(s, t.Place.Self, t.Recall(t.question(s)))
+	t.count(s, t.Place.Self, t.ops.Recall(t.question(s)))
 	return s
 }
 
@@ -166,6 +176,7 @@ func (t *tries) count(s *search, owner int, m *wire.Recalled) {
 		return
 	case m.Found:
 		s.found, s.reply, s.round = true, m.Body, t.leader.proposer.Confirm()
+		s.holder = t.Place.IDs[owner]
 	case m.Horizon <= s.try.Born:
 		s.lacking |= 1 << owner
 		s.absent = local.Majority(t.Place.Replicas, s.lacking.Has)
@@ -190,6 +201,19 @@ func (t *tries) wake() {
 	for _, at := range [...]timing.Time{t.askAt, t.forgetAt} {
 		if at != 0 {
 			t.Agenda.Wake(at)
+		}
+	}
+}
+
+// gatherAtHolder makes a transaction that has found the receipt of a tentative write read the owner which has that receipt.
+func (t *tries) gatherAtHolder(op *inflight.Op) {
+	holder := op.Index(op.Req.Holder)
+	if holder < 0 || holder == op.Self || !t.Place.TwoDecide() {
+		return
+	}
+	for i := range op.Replicas {
+		if i != op.Self && i != holder {
+			op.Tally.Fail(i)
 		}
 	}
 }

@@ -103,8 +103,8 @@ func (tx *Transactions) pass(now timing.Time) {
 	if len(q.Tickets) == 0 {
 		return
 	}
-	for _, blind := range tx.ops.Blind { // it may still be restamped, above a transaction that has seen it
-		q.Take(locks.KeyIDs(tx.Opts.Secret, blind.Reads.Keys))
+	for _, offered := range tx.ops.Offered {
+		q.Take(locks.KeyIDs(tx.Opts.Secret, offered.Tentative.Keys))
 	}
 	tickets, usual := q.InPass(), !tx.voter.Paused() && !tx.permission.Defers()
 	for i, t := range tickets {
@@ -121,7 +121,10 @@ func (tx *Transactions) pass(now timing.Time) {
 		case op.Phase == inflight.Confirming:
 			tx.ops.Succeed(op, 0)
 		case op.Phase != inflight.Queued, tx.isPaused(op) && !tx.blocksPermission(op), tx.mayBeAnswered(op):
-		case !tx.tries.permits(op.Req):
+		case tx.mustAwaitPermission(): // Step has dismissed it
+		case op.Reads.Flush != 0: // it has waited only for the fence
+			tx.dispatcher.BeginAgain(now, op)
+		case !tx.tries.permits(op.Req) && !tx.ops.Offers(op.Reads.Keys):
 			tx.awaitSearch(now, op)
 		case tx.blocksPermission(op):
 			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.ID})
@@ -158,10 +161,12 @@ func (tx *Transactions) blocksPermission(op *inflight.Op) bool {
 
 // awaitSearch answers a try once the search for its receipt has ended without letting it run.
 func (tx *Transactions) awaitSearch(now timing.Time, op *inflight.Op) {
-	ended, err := tx.tries.resolve(now, op.Req)
+	ended, err := tx.tries.resolve(now, op)
 	if ended {
 		tx.ops.Answer(op.Req, err, 0)
 		tx.ops.Detach(op)
+	} else if op.Req.Holder != 0 {
+		tx.Kick()
 	}
 }
 

@@ -217,9 +217,9 @@ func (v *Voter) Applied(name object.Stamp, c *wire.Commit) {
 	}
 }
 
-// Locked reports whether one of the keys is in an open entry, or behind a fence.
+// Locked reports whether one of the keys is in an open entry.
 func (v *Voter) Locked(keys []object.KeyRef) bool {
-	return v.Fenced() || len(v.Entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return len(v.acceptor.Locks(k)) > 0 })
+	return len(v.Entries()) > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return len(v.acceptor.Locks(k)) > 0 })
 }
 
 // LockedByOwn reports whether one of the keys is in an open entry that this incarnation has made.
@@ -256,7 +256,7 @@ func (v *Voter) Refuses(from object.NodeID, m *wire.Read, keys []object.KeyRef) 
 	case m.Guard == wire.GuardBallot:
 		return v.acceptor.Promised().Compare(m.Ballot) > 0
 	}
-	return v.Fenced() || m.Guard == wire.GuardLeases && v.acceptor.Linear() || v.Hides(from, &m.Header, keys)
+	return m.Guard == wire.GuardLeases && (v.acceptor.Linear() || v.Fenced()) || v.Hides(from, &m.Header, keys)
 }
 
 // HoldsUpTo reports whether the register has an entry with a stamp up to a reading.
@@ -561,5 +561,5 @@ func (v *Voter) Idle() (floor object.HLC, idle bool) {
 	if v.acceptor == nil {
 		return 0, !v.IsLost()
 	}
-	return v.acceptor.Floor(), !v.IsLost() && !v.acceptor.LocksAny() && !v.Fenced()
+	return v.acceptor.Floor(), !v.IsLost() && !v.acceptor.LocksAny()
 }
