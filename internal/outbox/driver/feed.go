@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/outbox/feed"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -76,17 +77,13 @@ type feedHost struct {
 
 func (h feedHost) Settings() *feed.Settings { return h.settings() }
 
-// Run gives an append more time than a client's write has, because a repeated append makes duplicates.
 func (h feedHost) Run(requests []*dynamo.Request) {
 	calls := make([]*cluster.Call, 0, len(requests))
 	for _, r := range requests {
 		if r.Err = h.ctx.Err(); r.Err != nil {
 			continue
 		}
-		c := &cluster.Call{Request: dynamo.Request{
-			Op: r.Op, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
-			Deadline: h.Core.Time() + dynamo.Time(patience),
-		}}
+		c := callOf(h.ctx, r, h.Core.Time())
 		h.Core.Start(c)
 		calls = append(calls, c)
 	}
@@ -96,9 +93,43 @@ func (h feedHost) Run(requests []*dynamo.Request) {
 	}
 }
 
+// callOf returns the call for a request of the sink. The node recovers an append like a client's transaction, because a second append
+// would make duplicates.
+func callOf(ctx context.Context, r *dynamo.Request, now dynamo.Time) *cluster.Call {
+	op, deadline := r.Op, now+dynamo.Time(patience)
+	if r.Write {
+		op = &feedAppend{ForwardedOp: dynamo.NeedsOf(r.Op).Forward, ctx: ctx}
+		deadline = 0 // a call with its own deadline is not recovered
+	}
+	return &cluster.Call{Request: dynamo.Request{
+		Op: op, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Deadline: deadline,
+	}}
+}
+
 func (h feedHost) Pause(reason error) bool {
 	if h.ctx.Err() == nil {
 		h.fail(reason)
 	}
 	return sleep.For(h.ctx, retryPause/4) == nil
 }
+
+// feedAppend makes a cluster.ClientOp of an append. It is a transaction, so it needs neither a renewal nor a repeat.
+type feedAppend struct {
+	cluster.ForwardedOp
+	ctx context.Context
+}
+
+var _ cluster.ClientOp = (*feedAppend)(nil)
+
+func (a *feedAppend) Needs() cluster.Needs {
+	needs := dynamo.NeedsOf(a.ForwardedOp)
+	needs.Recovery = a
+	return needs
+}
+
+func (*feedAppend) Outcome() cluster.Outcome                           { return cluster.Outcome{} }
+func (a *feedAppend) Abandoned() bool                                  { return a.ctx.Err() != nil }
+func (*feedAppend) WantsReceipt() bool                                 { return false }
+func (*feedAppend) Pops() bool                                         { return false }
+func (*feedAppend) Renewal(object.HLC) cluster.ForwardedOp             { return nil }
+func (*feedAppend) Repeat(object.HLC, *cluster.Receipt) cluster.Repeat { return nil }
