@@ -121,13 +121,15 @@ type evictOp struct {
 
 	existed, expired bool // when it was evaluated. If neither, only expired fields were left
 
-	value outbox.Value // of an expired key
+	value outbox.Value      // of an expired key
+	order object.WriteOrder // of the latest evaluation
 }
 
 func (o *evictOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], Heads: true} }
 
 func (o *evictOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	k, victim := &v.Keys[0], o.victim
+	o.order = in.WriteOrder()
 	o.wanted.Add(victim.Freed) // an operation may be evaluated again
 	size := victim.Size(k)
 	if victim.Freed, victim.Spared = 0, !o.claim(size); victim.Spared {
@@ -161,11 +163,12 @@ func (o *evictOp) Stored() {
 	switch {
 	case o.victim.Freed == 0:
 	case o.expired:
-		e.sweeper.KeyRemoved(key)
+		e.sweeper.KeyRemoved(key, o.order)
 	case !o.existed:
-		e.sweeper.FieldsRemoved(o.victim.Key.Slot, key)
+		e.sweeper.FieldsRemoved(o.victim.Key.Slot, key, o.order)
 	default:
 		e.evicted(key)
+		e.sweeper.Report(Removal{Key: key, Cause: KeyEvicted, Order: o.order})
 	}
 }
 

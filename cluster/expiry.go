@@ -16,6 +16,17 @@ type Expirer = expiry.Expirer
 // has stored the removal. The methods are called with a partition's mutex held and must not wait.
 type ExpiryWatch = expiry.Watch
 
+// Removal describes an expiry or an eviction, by its fields Key, Cause and Order. See Expirer.NotifyRemovals.
+type Removal = expiry.Removal
+
+// The causes of a Removal.
+const (
+	KeyExpired        = expiry.KeyExpired
+	KeyEvicted        = expiry.KeyEvicted
+	FieldsExpired     = expiry.FieldsExpired
+	LastFieldsExpired = expiry.LastFieldsExpired // the hash is gone with them
+)
+
 // Expirer returns the part of the node that removes expired keys and fields.
 func (n *Node) Expirer() *Expirer { return &n.sweeper.Expirer }
 

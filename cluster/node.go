@@ -183,7 +183,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.warmer = newWarmer(n, o)
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: n.warmer}
 	n.pubsub = pubsub.New(pubsub.Options{
-		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
+		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout, CommonLevel: v.CommonLevel,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
 	})
 	n.watchLateness(o)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -151,11 +152,17 @@ type KeyEvents struct{ shared push.Notifier }
 
 // FieldsExpired implements cluster.ExpiryWatch.
 func (e *KeyEvents) FieldsExpired(key object.KeyRef, last bool) {
-	e.notifier().FieldsExpired(key, last)
+	cause := cluster.FieldsExpired
+	if last {
+		cause = cluster.LastFieldsExpired
+	}
+	e.notifier().Removed(cluster.Removal{Key: key, Cause: cause})
 }
 
 // KeyExpired implements cluster.ExpiryWatch.
-func (e *KeyEvents) KeyExpired(key object.KeyRef) { e.notifier().KeyExpired(key) }
+func (e *KeyEvents) KeyExpired(key object.KeyRef) {
+	e.notifier().Removed(cluster.Removal{Key: key, Cause: cluster.KeyExpired})
+}
 
 // SetFeed sets the classes of events that writes note for the change feed.
 func (e *KeyEvents) SetFeed(classes command.EventClass) { e.shared.SetFeed(classes) }

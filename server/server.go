@@ -187,8 +187,7 @@ func (s *Server) connectPushes() {
 	s.hub = push.NewHub(s.node.PubSub())
 	s.events = s.opt.Events.notifier()
 	s.events.Attach(s.hub)
-	s.node.Expirer().Notify(s.events)
-	s.node.Evictor().Notify(s.events.KeyEvicted)
+	s.node.Expirer().NotifyRemovals(s.events.Removed)
 	s.tracker = tracking.New(s.node, s.opt.Topology, s.opt.Layout)
 	s.node.WatchRows(s.tracker)
 }

@@ -14,8 +14,9 @@
 //	           and the name of topic 5 is its scope: 2,048 bytes, in which slot s is bit s%8 of byte s/8
 //	2 again    nothing: the receiver shall send its whole list
 //	3 heard    u64: the latest number that has arrived
-//	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | payload to the end
+//	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | [hlc u64] | payload to the end
 //	           flags: 1 a keyspace event, 2 it has an id, 4 a Spare, 8 a Substitute
+//	           16 it has the hlc of its write, 32 that write is contested; both need wire.FeatureLevel9
 //	5 piece    flags u8 | the next bytes of a long message
 //	           flags: 1 the message begins, 2 it ends
 //

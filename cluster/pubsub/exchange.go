@@ -46,6 +46,8 @@ type Message struct {
 	// ID is the same for an original and its copy; 0 if there is no copy.
 	ID   uint64
 	Copy Copy
+	// Order is that of an event's write. It must be zero until UpgradeFinished.
+	Order object.WriteOrder
 	// From is the node that has sent the message; 0 at that node.
 	From object.NodeID
 }
@@ -89,9 +91,7 @@ type Options struct {
 	Epoch func() uint64
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.
 	Wait time.Duration
-	// CommonLevel is ignored.
-	//
-	// Deprecated: Every member that gets a link has wire.FeatureLevel6.
+	// CommonLevel decides Exchange.UpgradeFinished.
 	wire.CommonLevel
 }
 
@@ -145,6 +145,9 @@ func New(o Options) *Exchange {
 
 // Attend sets the user. Messages that arrive before are lost.
 func (x *Exchange) Attend(u User) { x.user.Store(&u) }
+
+// UpgradeFinished reports whether all members can read Message.Order.
+func (x *Exchange) UpgradeFinished() bool { return x.o.UpgradeFinished() }
 
 // Lost returns how many messages were not sent to a node that has subscribers for them.
 func (x *Exchange) Lost() int64 { return x.lost.Load() }

@@ -179,11 +179,14 @@ const (
 	messageEvent = 1
 	messageID    = 2
 	copyShift    = 2 // two bits have the Copy
+
+	messageStamp     = 16
+	messageContested = 32
 )
 
 func appendMessage(dst []byte, m *Message) []byte {
 	if dst == nil {
-		dst = make([]byte, 0, 20+len(m.Name)+len(m.Payload))
+		dst = make([]byte, 0, 28+len(m.Name)+len(m.Payload))
 	}
 	flags := byte(0)
 	if m.Event {
@@ -192,9 +195,18 @@ func appendMessage(dst []byte, m *Message) []byte {
 	if m.ID != 0 {
 		flags |= messageID | byte(m.Copy)<<copyShift
 	}
+	if m.Order.At != 0 {
+		flags |= messageStamp
+	}
+	if m.Order.Contested {
+		flags |= messageContested
+	}
 	dst = append(binary.AppendUvarint(append(dst, flags, byte(m.Topic)), uint64(len(m.Name))), m.Name...)
 	if m.ID != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, m.ID)
+	}
+	if m.Order.At != 0 {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Order.At))
 	}
 	return append(dst, m.Payload...)
 }
@@ -206,6 +218,9 @@ func parseMessage(b []byte) (m Message, ok bool) {
 	if flags&messageID != 0 {
 		m.ID, m.Copy = r.Uint64(), Copy(flags>>copyShift&3)
 		r.Require(m.ID != 0 && m.Copy <= Substitute)
+	}
+	if flags&messageStamp != 0 {
+		m.Order = object.WriteOrder{At: object.HLC(r.Uint64()), Contested: flags&messageContested != 0}
 	}
 	m.Payload = r.Rest()
 	return m, r.Err() == nil && (m.Topic == Channel || m.Topic == Shard)

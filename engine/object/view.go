@@ -30,6 +30,8 @@ type Input struct {
 	Bypass bool
 	// MayDiverge says that the write needs no majority while a replica is unreachable. So later writes may miss it for a long time.
 	MayDiverge bool
+	// Contested is WriteOrder.Contested.
+	Contested bool
 	// MayDetachMarkers is ignored.
 	//
 	// Deprecated: Every member can read the detached markers of a JSON document.
@@ -56,6 +58,26 @@ type Input struct {
 	LastValues LastValues
 	// Keyspace is set for an operation that has locked all partitions of a standalone node.
 	Keyspace Keyspace
+}
+
+// ContestMillis is how long the events of a write may take to reach a subscriber's node without losing their order. A node that is silent
+// for longer counts as down.
+const ContestMillis = 1000
+
+// WriteOrder places the events of a write among the events of other writes.
+type WriteOrder struct {
+	// At ascends with the writes of a key; 0: unknown.
+	At HLC
+	// Contested says that another node may still have to publish the events of an earlier write.
+	Contested bool
+}
+
+// WriteOrder returns the order of the operation's events. It is zero for a read, and on a standalone node.
+func (in *Input) WriteOrder() WriteOrder {
+	if in.Alone || in.Stamp.Node == 0 {
+		return WriteOrder{}
+	}
+	return WriteOrder{At: in.Stamp.HLC, Contested: in.Contested}
 }
 
 // Now returns the operation's time in ms since the Unix epoch.

@@ -3,7 +3,7 @@
 // Every node that stores a client's write stores its record in the same batch. The node that has run the write is the record's owner.
 // Each reader has a Section of the outbox, with one queue for each owner:
 //
-//	own queue      this node delivers the records in the order of their stamps, and deletes them
+//	own queue      this node delivers the records in the order of their stamps, and deletes them; a barrier makes it wait for another owner
 //	spare queues   this node deletes a record once its owner says that it is delivered
 //	orphans        records that their owner has failed to deliver; this node delivers them in any order
 //

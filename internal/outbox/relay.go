@@ -84,7 +84,7 @@ type page struct {
 	next      ID // the first record behind the page; its HLC is never if there is none
 }
 
-// DeliverOwn delivers a page of this node's own records. It stops before a write that is still replicating.
+// DeliverOwn delivers a page of this node's own records. It stops before a write that is still replicating, and at a barrier.
 func (r *Relay) DeliverOwn() (more bool, err error) {
 	s := r.Section
 	p, err := r.firstPage(s.self)
@@ -96,8 +96,12 @@ func (r *Relay) DeliverOwn() (more bool, err error) {
 		return false, err
 	}
 	var due, doubted []int
+	held := r.heldFrom(p)
 	now := r.Host.Now()
 	for i, record := range p.records {
+		if record.HLC >= held {
+			break
+		}
 		progress, delivered := s.inspect(record.ID)
 		if (progress == replicating || r.flushWaits(record)) && now.Sub(record.HLC) < r.Limits.PatienceMillis {
 			break
@@ -201,7 +205,7 @@ func (r *Relay) checkSpare(owner object.NodeID) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	states := r.ask(p)
+	states := r.statesOf(p)
 	now := r.Host.Now()
 	since, doubting := r.doubts[owner]
 	if !doubting {
@@ -224,21 +228,34 @@ func (r *Relay) checkSpare(owner object.NodeID) (more bool, err error) {
 	return r.finish(p)
 }
 
-// ask returns the states of a page's records. An owner that does not answer knows none of them.
-func (r *Relay) ask(p *page) (states []byte) {
+// statesOf returns the states of a page's records. An owner that does not answer knows none of them.
+func (r *Relay) statesOf(p *page) []byte {
 	if len(p.records) == 0 {
 		return nil
 	}
-	question := append(make([]byte, 0, 1+idLen*len(p.records)), byte(r.Section.reader))
+	ids := make([]ID, len(p.records))
 	for i := range p.records {
-		question = appendID(question, p.records[i].ID)
+		ids[i] = p.records[i].ID
 	}
-	states, err := r.Host.Ask(p.owner, question)
-	if err != nil || len(states) != len(p.records)+positionLen {
-		return bytes.Repeat([]byte{stateUnknown}, len(p.records))
+	states, position := r.ask(p.owner, ids)
+	if states == nil {
+		return bytes.Repeat([]byte{stateUnknown}, len(ids))
 	}
-	r.Section.SetPosition(p.owner, binary.BigEndian.Uint64(states[len(p.records):]))
-	return states[:len(p.records)]
+	r.Section.SetPosition(p.owner, position)
+	return states
+}
+
+// ask returns the states of some records, and their owner's position. The states are nil if the owner does not answer.
+func (r *Relay) ask(owner object.NodeID, ids []ID) (states []byte, position uint64) {
+	question := append(make([]byte, 0, 1+idLen*len(ids)), byte(r.Section.reader))
+	for _, id := range ids {
+		question = appendID(question, id)
+	}
+	answer, err := r.Host.Ask(owner, question)
+	if err != nil || len(answer) != len(ids)+positionLen {
+		return nil, 0
+	}
+	return answer[:len(ids)], binary.BigEndian.Uint64(answer[len(ids):])
 }
 
 func (r *Relay) firstPage(owner object.NodeID) (*page, error) {

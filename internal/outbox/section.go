@@ -34,6 +34,7 @@ type Section struct {
 	count      int64              // of delivered records
 	waiters    []func()           // see NotifyIfEmpty
 	discarded  [2]object.HLC      // see Discard
+	barriers   []*barrier         // in the own queue
 }
 
 // queue describes the records of one owner.

@@ -45,6 +45,8 @@ type MemberState struct {
 	Unchanged bool
 	// Spans says that the operation runs as a transaction over several slots. Its owner sets it.
 	Spans bool
+	// Order is that of the latest evaluation. Its owner sets it when the operation runs alone.
+	Order object.WriteOrder
 }
 
 // The limits of a batch. Its deadline does not move, as that of a large operation would.
@@ -164,6 +166,7 @@ func (b *Batch) runAll(s *Steps) bool {
 	writers := newSoleWriters(b.members)
 	for i, member := range b.members {
 		first := len(s.m.Changes)
+		member.State.Order = s.writeOrder()
 		ended, failed := runMember(s, member, draw(s.in.Rand, i))
 		for j := first; j < len(s.m.Changes); j++ {
 			if c := &s.m.Changes[j]; len(c.Sub) > 0 {
@@ -192,6 +195,15 @@ func (b *Batch) runAll(s *Steps) bool {
 	}
 	writers.report(s.reads.union.keys)
 	return counts
+}
+
+// writeOrder returns the order of the next command's events.
+func (s *Steps) writeOrder() object.WriteOrder {
+	order := s.in.WriteOrder()
+	if order.At != 0 {
+		order.At = s.in.Stamp.Tick(s.tick).HLC
+	}
+	return order
 }
 
 func (b *Batch) dissolve(alone []Member) {

@@ -13,9 +13,10 @@ type Expirer struct {
 	levels *Levels
 	delays *Delays
 
-	watch atomic.Pointer[Watch]
-	count atomic.Int64
-	lag   atomic.Int64 // a time.Duration
+	watch    atomic.Pointer[Watch]
+	removals atomic.Pointer[func(Removal)]
+	count    atomic.Int64
+	lag      atomic.Int64 // a time.Duration
 }
 
 // Watch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
@@ -29,6 +30,27 @@ type Watch interface {
 
 // Notify sets who is notified of expired keys and fields.
 func (e *Expirer) Notify(w Watch) { e.watch.Store(&w) }
+
+// Removal describes a write by which a node has removed a key or some of its fields.
+type Removal struct {
+	Key   object.KeyRef
+	Cause Cause
+	Order object.WriteOrder
+}
+
+// Cause is the reason for a Removal.
+type Cause uint8
+
+// The causes.
+const (
+	KeyExpired Cause = iota
+	KeyEvicted
+	FieldsExpired
+	LastFieldsExpired // the hash is gone with them
+)
+
+// NotifyRemovals is like Notify, but fn also gets the evictions, and the order of each write.
+func (e *Expirer) NotifyRemovals(fn func(Removal)) { e.removals.Store(&fn) }
 
 // Count returns how many expired keys were removed since the start.
 func (e *Expirer) Count() int64 { return e.count.Load() }

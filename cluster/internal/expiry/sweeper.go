@@ -316,6 +316,13 @@ type Op struct {
 	dynamo.ExpiryOp
 	sweeper *Sweeper
 	slot    object.Slot
+	order   object.WriteOrder // of the latest evaluation
+}
+
+// Eval implements dynamo.Operation.
+func (o *Op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	o.order = in.WriteOrder()
+	o.ExpiryOp.Eval(in, v, m)
 }
 
 // Needs implements dynamo.Operation.
@@ -327,27 +334,44 @@ func (*Op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
 // Stored implements dynamo.Storer.
 func (o *Op) Stored() {
 	if len(o.Fields) > 0 {
-		o.sweeper.FieldsRemoved(o.slot, o.Key[0])
+		o.sweeper.FieldsRemoved(o.slot, o.Key[0], o.order)
 	} else if o.Expired {
-		o.sweeper.KeyRemoved(o.Key[0])
+		o.sweeper.KeyRemoved(o.Key[0], o.order)
 	}
 }
 
 // KeyRemoved counts an expired key whose removal is stored, and notifies the Watch.
-func (s *Sweeper) KeyRemoved(key object.KeyRef) {
+func (s *Sweeper) KeyRemoved(key object.KeyRef, order object.WriteOrder) {
 	s.Expirer.count.Add(1)
 	if w := s.Expirer.watch.Load(); w != nil {
 		(*w).KeyExpired(key)
+	}
+	s.Report(Removal{Key: key, Cause: KeyExpired, Order: order})
+}
+
+// Report passes a stored removal to the function of NotifyRemovals.
+func (s *Sweeper) Report(r Removal) {
+	if fn := s.Expirer.removals.Load(); fn != nil {
+		(*fn)(r)
 	}
 }
 
 // FieldsRemoved notifies the Watch of the expired fields that the partition's current batch has removed from a key. A hash is gone as soon as a
 // batch finds none of its fields alive. Later batches only remove its remaining rows, and notify nobody. REQUIRES: the partition's mutex.
-func (s *Sweeper) FieldsRemoved(slot object.Slot, key object.KeyRef) {
+func (s *Sweeper) FieldsRemoved(slot object.Slot, key object.KeyRef, order object.WriteOrder) {
 	core, _ := s.partitionOf(slot).Core()
-	if w, counts := s.Expirer.watch.Load(), core.Ready().Counts; w != nil && len(counts) > 0 && counts[0].Before.Stored {
-		(*w).FieldsExpired(key, !counts[0].After.Stored)
+	counts := core.Ready().Counts
+	if len(counts) == 0 || !counts[0].Before.Stored {
+		return
 	}
+	cause := FieldsExpired
+	if !counts[0].After.Stored {
+		cause = LastFieldsExpired
+	}
+	if w := s.Expirer.watch.Load(); w != nil {
+		(*w).FieldsExpired(key, cause == LastFieldsExpired)
+	}
+	s.Report(Removal{Key: key, Cause: cause, Order: order})
 }
 
 // dropCovered drops the expiries that a tombstone covers, of a key row or of fields of the key owner. It returns the other rows.

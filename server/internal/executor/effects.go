@@ -18,13 +18,14 @@ import (
 // node then sends copies, and a tag lets each subscriber's node drop one of the two.
 //
 //	from a home     effects | reply
-//	from a primary  [ 255 | id u64 | pubsub.Copy u8 | effects ] | reply     no reply begins with 255
+//	from a primary  [ 255 | id u64 | pubsub.Copy u8 | [hlc u64] | effects ] | reply     no reply begins with 255
 //
 //	effects = count | event ... | count | message ...
 //	event   = name | db u8 | key
 //	message = shard u8 | channel | payload
 //
-// Counts are uvarints, and each string has its length before it.
+// Counts are uvarints, and each string has its length before it. 128 is added to the pubsub.Copy if the hlc of the write follows,
+// which needs wire.FeatureLevel9.
 type effects struct {
 	events   []command.Event
 	messages []command.Message
@@ -33,6 +34,7 @@ type effects struct {
 
 const (
 	withCopies = 255
+	withStamp  = 128
 	// maxCopyBytes limits the effects that a primary puts into a receipt. Larger effects have no copies.
 	maxCopyBytes = 8 << 20
 )
@@ -44,7 +46,13 @@ func (e *effects) appendCopies(dst []byte) []byte {
 	if e == nil || e.tag.ID == 0 {
 		return dst
 	}
-	all := e.append(append(binary.BigEndian.AppendUint64(append(dst, withCopies), e.tag.ID), byte(e.tag.Copy)))
+	all := binary.BigEndian.AppendUint64(append(dst, withCopies), e.tag.ID)
+	if at := e.tag.Order.At; at != 0 {
+		all = binary.BigEndian.AppendUint64(append(all, byte(e.tag.Copy)|withStamp), uint64(at))
+	} else {
+		all = append(all, byte(e.tag.Copy))
+	}
+	all = e.append(all)
 	if len(all)-len(dst) > maxCopyBytes {
 		return dst
 	}
@@ -58,6 +66,10 @@ func cutCopies(b []byte) (_ *effects, rest []byte, _ error) {
 	}
 	r := codec.NewReader(b[1:], errEffects)
 	tag := push.Tag{ID: r.Uint64(), Copy: pubsub.Copy(r.Uint8())}
+	if tag.Copy&withStamp != 0 {
+		tag.Copy &^= withStamp
+		tag.Order.At = object.HLC(r.Uint64())
+	}
 	r.Require(tag.Copy == pubsub.Spare || tag.Copy == pubsub.Substitute)
 	if r.Err() != nil {
 		return nil, nil, r.Err()

@@ -20,7 +20,7 @@ type fakeNode struct {
 	m        object.Mutation
 }
 
-func (n *fakeNode) Start(c *cluster.Call)  { c.Op.Eval(nil, nil, &n.m) }
+func (n *fakeNode) Start(c *cluster.Call)  { c.Op.Eval(new(object.Input), nil, &n.m) }
 func (n *fakeNode) Finish([]*cluster.Call) { n.finishes++ }
 func (*fakeNode) Present() object.HLC      { return 1 }
 func (*fakeNode) Time() cluster.Time       { return 1 }

@@ -95,6 +95,7 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 		}
 		o.batched.Unchanged = len(m.Changes) == 0
 	}()
+	o.batched.Order = in.WriteOrder()
 	o.reply = o.op.Eval(in, v, m)
 	m.Fits(o.replyCost())
 }
@@ -154,6 +155,7 @@ func (o *forwardedOp) effects() effects {
 		o.id, o.tagged = o.receiver.Events.NewTag(e.messages).ID, true
 	}
 	e.tag.ID = o.id
+	e.tag.Order = o.receiver.Events.Sendable(o.batched.Order)
 	return e
 }
 

@@ -168,7 +168,7 @@ var _ cluster.Operation = (*Step)(nil)
 
 // Needs implements cluster.Operation.
 func (t *Step) Needs() cluster.Needs {
-	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t, Events: t}
+	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t, Events: t, Order: &t.batched.Order}
 	if needs.Bytes == 0 { // the call is not filled yet
 		needs.Bytes = t.argumentBytes()
 	}
@@ -191,6 +191,7 @@ func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 		}
 	}()
 	t.batched.Unchanged = false
+	t.batched.Order = in.WriteOrder()
 	t.Reply = t.op.Eval(in, v, m)
 	if len(m.Changes) > 0 && in.Alone && t.watches != nil && t.watches.size.Load() > 0 && !m.WantsMore() {
 		t.watches.note(t.op.Reads().Keys, m.Changes)
@@ -232,7 +233,7 @@ func (t *Step) Likely() []object.KeyRef { return command.LikelyOf(t.op) }
 // Stored publishes the keyspace notifications of the step's write.
 func (t *Step) Stored() {
 	if !t.batched.Unchanged {
-		t.events.NotifyOp(t.op)
+		t.events.NotifyWrite(t.op, t.batched.Order)
 	}
 }
 

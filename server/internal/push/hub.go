@@ -23,6 +23,7 @@ const topics = 4
 type Hub struct {
 	exchange *pubsub.Exchange
 	pairs    pairs
+	sorter   sorter
 
 	mu    sync.RWMutex
 	names [topics]map[string]*audience
@@ -46,7 +47,8 @@ func NewHub(exchange *pubsub.Exchange) *Hub {
 	for t := range h.names {
 		h.names[t] = make(map[string]*audience)
 	}
-	h.pairs.deliver = func(m *pubsub.Message) { h.deliver(m, false) }
+	h.pairs.deliver = func(m *pubsub.Message) { h.deliverInOrder(m, false) }
+	h.sorter.deliver = func(m *pubsub.Message, local bool) { h.deliver(m, local) }
 	h.exchange.Attend(pubsub.User{
 		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },
 		Deliver: func(m *pubsub.Message) { h.receive(m, false) },
@@ -88,10 +90,10 @@ func (h *Hub) count(m *pubsub.Message) (n int) {
 	return n
 }
 
-// receive is deliver, except that it delivers only one of an original and its copy. It returns 0 for a copy.
+// receive is deliverInOrder, except that it delivers only one of an original and its copy. It returns 0 for a copy.
 func (h *Hub) receive(m *pubsub.Message, local bool) (clients int) {
 	if m.ID == 0 {
-		return h.deliver(m, local)
+		return h.deliverInOrder(m, local)
 	}
 	wanted := h.count(m) > 0
 	if m.Copy != pubsub.Original {
@@ -99,10 +101,24 @@ func (h *Hub) receive(m *pubsub.Message, local bool) (clients int) {
 		return 0
 	}
 	first := h.pairs.original(m.ID, wanted)
-	if !first {
-		return 0
+	if first {
+		return h.deliverInOrder(m, local)
 	}
-	return h.deliver(m, local)
+	if m.Event {
+		h.sorter.replace(m, local)
+	}
+	return 0
+}
+
+// deliverInOrder is deliver, except that an event may wait for the events of earlier writes. The result is 0 then.
+func (h *Hub) deliverInOrder(m *pubsub.Message, local bool) (clients int) {
+	if !m.Event || !h.sorter.mayHold(m) {
+		return h.deliver(m, local)
+	}
+	if h.count(&pubsub.Message{Topic: m.Topic, Name: m.Name}) > 0 { // of any port
+		h.sorter.add(m, local)
+	}
+	return 0
 }
 
 // anySubscribers reports whether any client of the cluster may receive keyspace notifications.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/command"
@@ -103,11 +104,31 @@ func (n *Notifier) EventsOf(op command.Op) []command.Event {
 // NotifyOp publishes the events of an operation. n may be nil.
 func (n *Notifier) NotifyOp(op command.Op) { n.Notify(n.EventsOf(op), Tag{}) }
 
-// Tag pairs the events and messages of one write with their copies. The zero Tag is for a write without copies.
+// NotifyWrite is NotifyOp for a write that has no copies.
+func (n *Notifier) NotifyWrite(op command.Op, order object.WriteOrder) {
+	if events := n.EventsOf(op); len(events) > 0 {
+		n.Notify(events, Tag{Order: n.Sendable(order)})
+	}
+}
+
+// Sendable returns an order if all members can read it, and else the zero order. n may be nil.
+func (n *Notifier) Sendable(order object.WriteOrder) object.WriteOrder {
+	if n == nil {
+		return object.WriteOrder{}
+	}
+	if h := n.hub.Load(); h == nil || !h.exchange.UpgradeFinished() {
+		return object.WriteOrder{}
+	}
+	return order
+}
+
+// Tag pairs the events and messages of one write with their copies, and orders the events.
 type Tag struct {
-	// ID is random. The IDs of the events count up from it, and those of the messages count down.
+	// ID is random. The IDs of the events count up from it, and those of the messages count down. 0: there are no copies.
 	ID   uint64
 	Copy pubsub.Copy
+	// Order is a result of Notifier.Sendable.
+	Order object.WriteOrder
 }
 
 // at returns the ID of one event or message.
@@ -139,7 +160,7 @@ func (n *Notifier) NewTag(messages []command.Message) Tag {
 // Notify publishes the events of one write.
 func (n *Notifier) Notify(events []command.Event, tag Tag) {
 	for i, event := range events {
-		n.notifyAs(event.Name, event.Key, Tag{tag.at(2 * i), tag.Copy})
+		n.notify(event.Name, event.Key, Tag{tag.at(2 * i), tag.Copy, tag.Order})
 	}
 }
 
@@ -154,45 +175,40 @@ func (n *Notifier) Publish(messages []command.Message, tag Tag) {
 	}
 }
 
-func (n *Notifier) notify(name string, key object.KeyRef) { n.notifyAs(name, key, Tag{}) }
-
-// notifyAs publishes an event in its two channels, which take two IDs.
-func (n *Notifier) notifyAs(name string, key object.KeyRef, tag Tag) {
+// notify publishes an event in its two channels, which take two IDs.
+func (n *Notifier) notify(name string, key object.KeyRef, tag Tag) {
 	h := n.hub.Load()
 	if h == nil || !h.anySubscribers() {
 		return
 	}
 	db := strconv.Itoa(int(key.DB))
+	publish := func(channel, payload []byte, id uint64) {
+		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: payload, ID: id, Copy: tag.Copy, Order: tag.Order})
+	}
 	if n.byKey.Load() {
-		channel := append([]byte("__keyspace@"+db+"__:"), key.Name...)
-		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: []byte(name), ID: tag.at(0), Copy: tag.Copy})
+		publish(append([]byte("__keyspace@"+db+"__:"), key.Name...), []byte(name), tag.at(0))
 	}
 	if n.byEvent.Load() {
-		channel := []byte("__keyevent@" + db + "__:" + name)
-		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: key.Name, ID: tag.at(1), Copy: tag.Copy})
+		publish([]byte("__keyevent@"+db+"__:"+name), key.Name, tag.at(1))
 	}
 }
 
-// FieldsExpired implements cluster.ExpiryWatch.
-func (n *Notifier) FieldsExpired(key object.KeyRef, last bool) {
-	if n.Classes()&command.EventHash != 0 {
-		n.notify("hexpired", key)
+// Removed publishes the events of an expiry or an eviction.
+func (n *Notifier) Removed(r cluster.Removal) {
+	notify := func(class command.EventClass, name string) {
+		if n.Classes()&class != 0 {
+			n.notify(name, r.Key, Tag{Order: n.Sendable(r.Order)})
+		}
 	}
-	if last && n.Classes()&command.EventGeneric != 0 {
-		n.notify("del", key)
-	}
-}
-
-// KeyExpired implements cluster.ExpiryWatch.
-func (n *Notifier) KeyExpired(key object.KeyRef) {
-	if n.Classes()&command.EventExpired != 0 {
-		n.notify("expired", key)
-	}
-}
-
-// KeyEvicted publishes that a key was evicted because of maxmemory.
-func (n *Notifier) KeyEvicted(key object.KeyRef) {
-	if n.Classes()&command.EventEvicted != 0 {
-		n.notify("evicted", key)
+	switch r.Cause {
+	case cluster.KeyExpired:
+		notify(command.EventExpired, "expired")
+	case cluster.KeyEvicted:
+		notify(command.EventEvicted, "evicted")
+	case cluster.FieldsExpired:
+		notify(command.EventHash, "hexpired")
+	case cluster.LastFieldsExpired:
+		notify(command.EventHash, "hexpired")
+		notify(command.EventGeneric, "del")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/conn"
@@ -172,7 +173,7 @@ func TestNotifierFollowsItsSetting(t *testing.T) {
 		)
 		for setting, want := range map[string]string{"A": "", "KEg": "", "Kx": byKey, "EA": byEvent, "KEx": byKey + byEvent} {
 			n.Configure(setting)
-			n.KeyExpired(object.KeyRef{DB: 3, Name: []byte("k")})
+			n.Removed(cluster.Removal{Key: object.KeyRef{DB: 3, Name: []byte("k")}, Cause: cluster.KeyExpired})
 			c.want(t, want)
 		}
 	})

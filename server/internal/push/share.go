@@ -49,12 +49,8 @@ func (o *Outbox) getsEvent(event *pubsub.Message, local, clusterWide bool, all s
 	if s == nil || !s.Local {
 		return local || clusterWide || s != nil && event.Copy == pubsub.Original && s.standsIn(s.History(), event.From, all)
 	}
-	key := event.Payload
-	if bytes.HasPrefix(event.Name, []byte("__keyspace@")) {
-		_, key, _ = bytes.Cut(event.Name, []byte(":"))
-	}
 	h := s.History().For(true)
-	primary := h.Map.Place(s.Layout.Slot(object.KeyRef{Name: key})).Primary
+	primary := h.Map.Place(s.Layout.Slot(object.KeyRef{Name: keyOf(event)})).Primary
 	return primary == h.Map.SelfIndex || s.standsIn(h, h.Map.Members[primary].Node, all)
 }
 

@@ -778,6 +778,7 @@ func TestEventOutlivesTheBallot(t *testing.T) {
 			return to == 1 && isMessage[*peerwire.Accepted](m) && time.Now().Before(until)
 		}))
 		c.Want(":2", "INCR", key)
+		<-time.After(2 * time.Second) // the event is contested
 		wantHeard(c, subscribers, "incrby")
 	})
 }

@@ -48,6 +48,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	r.Exec.In.MayDiverge = !en.Single && !en.Place.NeedsPermission(r) && !allAlive(en)
 	r.Exec.In.NewFirst = en.Place.NewFirst()
 	r.Exec.In.Ordered = r.InRegister() && !r.Exec.In.Bypass && (r.Exec.In.First || en.Opts.UpgradeFinished())
+	r.Exec.In.Contested = en.Contested(r, hlc)
 	changed := r.Exec.Step(r.Op, stamp, en.Host.Random())
 	if err := r.WantsMore(); err != nil {
 		return object.Stamp{}, err
@@ -91,6 +92,7 @@ func makeRecord(r *request.Call, en *local.Env, flush object.DBSet, stamp object
 		return nil
 	}
 	r.Exec.Record = &wire.Record{Stamp: stamp, Owner: en.Opts.ID, Events: events.Payload}
+	en.OrderRecord(r)
 	return en.Opts.Outbox.Admit(r.Exec.Record)
 }
 

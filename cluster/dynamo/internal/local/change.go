@@ -48,6 +48,7 @@ func (en *Env) StoreChange(c *Change, m *wire.Write, buf []byte, stored func(key
 
 // StoreRecords adds the records of a client's write to the batch. It ignores other writes.
 func (en *Env) StoreRecords(m *wire.Write) {
+	en.noteWrite(m)
 	en.StoreEvents(m.Record)
 	if m.Reason == wire.ReasonClient && en.Opts.Outbox.Archives() {
 		en.Out.PutRange(outbox.RowsWrite(m))

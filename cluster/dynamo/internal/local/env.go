@@ -41,6 +41,7 @@ type Env struct {
 	// Disowned is the time up to which no total or actor is continued. An entry of an ended ballot may have its next number, and may be
 	// committed without this node. Weak writes have object.Input.Bypass until the purge watermark passes this time.
 	Disowned object.HLC
+	handover handover
 
 	// The fast path touches none of the fields below, except for its counts.
 	homeUntil object.HLC // see UsesHome

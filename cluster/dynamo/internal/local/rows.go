@@ -232,6 +232,7 @@ func (en *Env) MergeOwnWrite(m *wire.Write) error { return en.mergeWrite(m, nil)
 
 // MergeEntry merges the rows of a committed entry into this node's own. merged is that of MergeKeys. An error discards the batch.
 func (en *Env) MergeEntry(e *wire.Entry, merged func(object.KeyRef, *object.KeyState)) error {
+	en.noteEntry(e)
 	return en.mergeWrite(WriteOf(wire.Header{}, e), merged)
 }
 

@@ -59,6 +59,8 @@ type Needs struct {
 
 	// Recovery lets the driver find out what became of a write whose primary has failed.
 	Recovery Recoverable
+	// Order is the order of the events that Stored publishes. The core marks it as contested if a receipt has shown the commit.
+	Order *object.WriteOrder
 	// Guess names more keys for the first round trip of a transaction over several slots.
 	Guess Guesser
 	// Discovery lets such a transaction find its keys in evaluations that do not count: see object.ErrGuessed.

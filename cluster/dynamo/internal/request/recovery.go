@@ -117,6 +117,9 @@ func (r *Call) TakeReceipt(reply []byte) {
 	case len(reply) > 0:
 		NeedsOf(r.Op).Forward.TakeReply(reply)
 	case NeedsOf(r.Op).Stored != nil:
+		if order := NeedsOf(r.Op).Order; order != nil {
+			order.Contested = true // earlier writes of its batch may be recovered later
+		}
 		NeedsOf(r.Op).Stored.Stored()
 	}
 }
