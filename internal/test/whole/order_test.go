@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -219,6 +220,43 @@ func TestEventsOfAHealthyClusterDoNotWait(t *testing.T) {
 		for i := range 20 {
 			if got := subscriber.of(fmt.Sprint("down", i)); len(got) != 20 {
 				c.Fatalf("beside a dead node, %d of 20 events have arrived", len(got))
+			}
+		}
+	})
+}
+
+// TestPausesKeepTheOrderOfOverwritesAndExpiry checks the writes whose replies show no order. The stamps in the feed give the order instead.
+func TestPausesKeepTheOrderOfOverwritesAndExpiry(t *testing.T) {
+	whole.Run(t, orderOptions(3), func(c *whole.Cluster) {
+		var subscribers []*witness
+		for _, m := range c.Nodes() {
+			subscribers = append(subscribers, subscribe(c, m))
+		}
+		const keys = 40
+		var sets [keys]atomic.Int64
+		overwrite := func(client *whole.Client) ledger.Outcome {
+			n := client.Rand.IntN(keys)
+			key := fmt.Sprint(orderPrefix, n)
+			commands := [][]any{{"SET", key, 1}, {"SET", key, 1, "PX", 5}, {"DEL", key}, {"APPEND", key, 1}}
+			command := commands[client.Rand.IntN(len(commands))]
+			_, outcome := client.Do(whole.Text(command[0]), command[1:]...)
+			if command[0] == "SET" {
+				sets[n].Add(1)
+			}
+			return outcome
+		}
+		writeDuringPauses(c, overwrite)
+		feed := consume(c, c.Node(0))
+		for n := range keys {
+			key := fmt.Sprint(orderPrefix, n)
+			want := feed.of(key)
+			if got := slices.DeleteFunc(feed.of(key), func(event string) bool { return event != "set" }); len(got) != int(sets[n].Load()) {
+				c.Failf("the feed has %d events for %d SETs of %s", len(got), sets[n].Load(), key)
+			}
+			for _, w := range subscribers {
+				if got := w.of(key); !slices.Equal(got, want) {
+					c.Failf("%s differs from the feed for %s, with %d and %d events", w.name, key, len(got), len(want))
+				}
 			}
 		}
 	})
