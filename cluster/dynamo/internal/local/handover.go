@@ -60,7 +60,8 @@ func (en *Env) followRecords(own object.HLC) {
 
 // noteWrite is called with each client's write that this node stores.
 func (en *Env) noteWrite(m *wire.Write) {
-	if m.Reason != wire.ReasonClient || m.Commit == nil && !m.Guarded && !m.Permitted {
+	ofPrimary := m.Commit != nil || m.Guarded || m.Permitted || m.Receipt != nil // a tentative write that was decided has only its receipt
+	if m.Reason != wire.ReasonClient || !ofPrimary {
 		return
 	}
 	if received := m.HLC != 0; received && m.Stamp.Node != en.Opts.ID { // noteEntry has the entries of the register
