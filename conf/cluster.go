@@ -290,7 +290,7 @@ func clusterSettings() []Setting {
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
 			Name: "plain-transactions", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Replicate most writes below `LINEAR` [without Paxos](consistency.md#quorum). That is faster, but after a failure a write can show in part, or return `TIMEOUT`. It implies `multi-by-slot`.",
+			Doc:   "Replicate most writes below `LINEAR` [without Paxos](consistency.md#with-plain-transactions). That is faster, but after a failure a write can show in part, or return `TIMEOUT`. It implies `multi-by-slot`.",
 			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
 		}, {
 			Name: "sync-transactions", Group: groupCluster, Runtime: true, Ring: true,

@@ -43,7 +43,7 @@
 //	4.5      the first live node of the preference list coordinates     dispatch.go, forward.go, permission.go
 //	4.5      get: ask R replicas, and merge their versions              coord/gather.go, coord/lagging.go
 //	4.5      wait until large collections are in sync                   coord/difference.go
-//	4.4      put: evaluate, and stamp the new version                   plain.go, coord/execute.go, coord/restamp.go
+//	4.4      put: evaluate, and stamp the new version                   plain.go, coord/execute.go, coord/tentative.go
 //	4.5, 4.6 send it to N replicas or their fallbacks, and await W      coord/replicate.go
 //	4.5      a replica answers, and merges what it is sent              replica.go
 //	5        read repair                                                coord/lagging.go
@@ -63,7 +63,7 @@
 //	local     the node, the owners, the rows, and a step's effects
 //
 // The dispatcher gives each request to one of two roles: plain.go or package txn. Both use coord, which imports neither.
-// A FastPath (fast*.go) runs the usual reads and overwrites without steps, and hands them to these roles if anything else happens.
+// A FastPath (fast*.go) runs the usual reads and blind writes without steps, and hands them to these roles if anything else happens.
 //
 // Package request describes operations, and package timing has Time. aliases.go exports the names that a driver needs.
 //
@@ -97,17 +97,18 @@
 //	  - Looking: the Read carries a digest of what the coordinator has; a replica that has the same says only that, one that
 //	    differs sends its rows in the same round trip.
 //	  - One step: evaluating, stamping and storing happen together, on this node's own rows of that instant merged with what
-//	    was gathered. So the primary puts all operations on a key into one order. There is one primary at a time as long
-//	    as the owners can reach each other (permission.go).
+//	    was gathered. So the primary puts all operations on a key into one order. At QUORUM and above, it needs the permission of
+//	    all other owners, or else runs its writes as transactions behind a fence (permission.go, txn/fence.go).
 //	  - Acks: own rows count once they are durable; a replica's ack is sent once they are durable there. Only replicas
 //	    count, except at ANY and SLOPPY.
 //	  - An answer that shows what not enough replicas are known to hold waits until they do: the blocking write-back.
-//	  - A blind write that a replica finds shadowed by a greater stamp is restamped above it (coord/restamp.go).
+//	  - At QUORUM and above, a blind write is tentative: it is stored here only after a follower has stored it. If all followers
+//	    refuse it, it runs as a transaction (coord/tentative.go).
 //	  - After the answer the operation lingers: replicas that have not acked by the deadline get a hint. A late reply that
 //	    differs starts a read repair.
 //
 // UnavailableError says that nothing was stored anywhere. TimeoutError says that the outcome is unknown. They are never mixed up: from
-// the moment that rows were stored here only success or TimeoutError is possible.
+// the moment that rows may be stored anywhere, only success or TimeoutError is possible.
 //
 // The design, with its reasons, is in docs/design/replication.md and docs/design/membership.md#epochs. The write-back before an answer is
 // the second phase of ABD (Attiya, Bar-Noy, Dolev, "Sharing memory robustly in message-passing systems", 1995).

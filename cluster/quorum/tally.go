@@ -53,7 +53,7 @@ func (t *Tally) open(i int) uint64 {
 	return 1 << i &^ (t.acked | t.failed)
 }
 
-// Restart forgets all answers, for an operation that is stamped and sent again: only acks of the new stamp count.
+// Restart forgets all answers, so that the same nodes can be counted again.
 func (t *Tally) Restart() { t.acked, t.failed = 0, 0 }
 
 // Acked says whether node i has acked, Failed whether it has failed. One that has done neither may still.

@@ -118,7 +118,7 @@ func NewSizedLog(now object.HLC, keep time.Duration, bytes int) *Log {
 func (l *Log) Keep(m *wire.Write) {
 	if m.Receipt != nil {
 		first := m.Stamp.HLC
-		if m.Attempt > 0 && first != m.Last { // it was stamped again, and some rows may be those of later writes
+		if m.Attempt > 0 && first != m.Last { // a 0.8 node has stamped it again, and some rows may be those of later writes
 			first = m.Last + 1
 		}
 		l.keep(m, m.Receipt, first)

@@ -47,7 +47,7 @@
 //	             Read       Same and Rows are all that the replica has of the keys, as durable as the policy says
 //	             Write      an ack: the rows, or greater ones, are as durable there as the policy says
 //	             Forward    Body is the reply for the client; the rows that it shows meet the requested level
-//	Shadowed     Write      stored, but no ack: Rows hold a greater stamp of another writer; stamp again above it
+//	Shadowed     Write      stored, but no ack: Rows hold a greater stamp of another writer
 //	Unable       Read Write a row that it needs cannot be read: this replica has failed for these keys
 //	Epoch        all        the request's epoch is older than the partition's stage allows, or newer than the replica
 //	                        knows; the reply's Epoch says which. The older of the two fetches the ring and asks again
@@ -59,7 +59,8 @@
 //	Full         Write      nothing was stored: no room, or no more hints are taken
 //	NoHint       Read       the fallback holds no hint of the keys, so its answer counts for nothing
 //	NotCopied    Read       a new owner that has not begun to copy the partition: it will hold what the old owners hold
-//	Locked       Read Write the rows do not count, because of a transaction or a higher ballot; those of a Write are stored
+//	Locked       Read Write the rows do not count, because of a transaction or a higher ballot; those of a Write are stored,
+//	                        unless it is tentative
 //	Unreachable  Read Forward Ask: like Unable, because the storage tier does not answer
 //	Unavailable  Forward    nothing was stored anywhere; Count says how many replicas there were of how many needed
 //	Timeout      Forward    the outcome is unknown; Count says how many had acknowledged
@@ -102,8 +103,9 @@
 //	ReadReply   status u8 | same bytes | n rows | n dissents ?
 //	  status    plus 128 if dissents follow
 //	  dissent   index of the key n | empty u8 | witness bytes
-//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? | receipt ? | commit ? | n rows | record ?
-//	  reason    plus 128 if it relies on the permission to write
+//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? |
+//	            born hlc u64 ? | receipt ? | commit ? | n rows | record ?
+//	  reason    plus 128 if it relies on the permission to write, plus 64 if it is tentative and born follows
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
 //	            64 it adds no data, 128 previous follows
 //	  commit    linear u8 | n receipts

@@ -6,7 +6,7 @@ import "slices"
 // REQUIRES: s is after every stamp in k but those of the same operation, and k.Look(s.HLC) was called since k last changed.
 func (k *KeyState) Apply(c *Change, s Stamp) {
 	if c.SetExpiry && expiryPassed(c.ExpireAt, s.HLC) {
-		// Stamped above its own expiry (again, or late): what is to be shadowed would be younger than what shadows it.
+		// Stamped above its own expiry: what is to be shadowed would be younger than what shadows it.
 		late := deletion(c)
 		c = &late
 	}

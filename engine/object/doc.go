@@ -6,7 +6,7 @@
 // up to which everything of a key, or of a database, is dead. Each element of a collection has a row of its own: its latest write,
 // or a tombstone.
 //
-// An operation reads a View of its keys and returns a Mutation: changes without stamps, so that it can be stamped again.
+// An operation reads a View of its keys and returns a Mutation: changes without stamps.
 //
 //	Apply     puts a stamped change on the rows
 //	Merge     brings two versions of the rows together

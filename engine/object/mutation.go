@@ -10,8 +10,7 @@ const (
 	ClearAll         // all, the change included, and the expiry: DEL
 )
 
-// Change is what one command does to one key. It is free of stamps, so that it can be stamped again, whole, above a
-// write that shadows it.
+// Change is what one command does to one key. It has no stamps: Apply adds them.
 type Change struct {
 	Key  int // index into the read set's Keys
 	Tick int // which command of a transaction: ticks above the operation's stamp

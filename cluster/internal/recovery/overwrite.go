@@ -238,7 +238,7 @@ func (s *evidence) acknowledged(r *receipt.Receipt) bool {
 	for _, a := range s.answers {
 		silentCounts = silentCounts && a.report != nil && !slices.Contains(a.report.Returned, r.Primary)
 		if a.verdict == receipt.Found && a.receipt.Last > r.Last {
-			return false // it was stamped again, and only acks of the newest stamp count
+			return false // a 0.8 node has stamped it again, and only acks of the newest stamp count
 		}
 		if a.verdict == receipt.Found && a.receipt.Last == r.Last && (a.node == r.Primary || a.report != nil && a.report.Acked) {
 			acks++

@@ -61,9 +61,9 @@ var everywhere = []difference{
 var inCluster = []difference{
 	{subject: "New errors", applies: func(*master) bool { return true }, page: "docs/consistency.md#errors",
 		text: "While nodes fail, a command can return UNAVAILABLE or TIMEOUT. After TIMEOUT it is unknown whether a write has happened."},
-	{subject: "Locks", applies: mayLock, page: "docs/queues.md#why-quorum-is-not-enough",
-		text: "The statistics do not show whether a write takes a lock, as SET with NX can. After a power cut or a network split, " +
-			"a lock can be granted twice. Give the keys of locks the level LINEAR."},
+	{subject: "Locks", applies: mayLock, page: "docs/queues.md#when-a-lock-needs-linear",
+		text: "The statistics do not show whether a write takes a lock, as SET with NX can. After a power cut of a majority of the replicas, " +
+			"a lock can be granted twice. To prevent that, give the keys of locks the level LINEAR."},
 	{subject: "Scripts", commands: scripts, page: "docs/scripts.md#in-a-cluster",
 		text: "A script may be evaluated several times, so a slow script locks its keys for longer. Only the last evaluation has an effect."},
 	{subject: "Commands on all keys in scripts", commands: scripts, page: "docs/scripts.md#keys-scan-and-other-commands-on-all-keys",

@@ -3,6 +3,7 @@
 package manual
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/internal/test/harness"
@@ -23,13 +24,17 @@ func TestLocksOnStandaloneNode(t *testing.T) {
 }
 
 func TestLocksOnCluster(t *testing.T) {
+	checkLocks(t, harness.StartRing(t, 3).Nodes[0])
+}
+
+func TestLocksUnderPrefixRules(t *testing.T) {
 	ring := harness.StartRing(t, 3, configured(t, locksPage))
 	checkLocks(t, ring.Nodes[0])
 
 	// The replies would be the same at QUORUM.
-	const commands = "rondo_operation_latency_seconds_count"
-	if all, linear := sum(t, ring, commands, ""), sum(t, ring, commands, "LINEAR"); linear == 0 || linear != all {
-		t.Errorf("%v of %v commands ran at LINEAR", linear, all)
+	want := strings.Count(blocks(t, locksPage, "console"), " 2 'lock:")
+	if linear := sum(t, ring, "rondo_operation_latency_seconds_count", "LINEAR"); want == 0 || linear != float64(want) {
+		t.Errorf("%v commands ran at LINEAR, and %d have the prefix", linear, want)
 	}
 }
 

@@ -130,7 +130,7 @@ func prepare(r *request.Call, en *local.Env, reads *object.ReadSet) {
 	r.Exec.In.MayPage, r.Exec.MayFill = mayPage(r, en), mayFill(r, en, reads)
 }
 
-// mayFill returns object.Mutation.MayFill for a write. A fill is never restamped, and is never kept as hints.
+// mayFill returns object.Mutation.MayFill for a write. A fill is never kept as hints.
 func mayFill(r *request.Call, en *local.Env, reads *object.ReadSet) func() bool {
 	if !en.Alone && (reads.Blind || r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) {
 		return nil
