@@ -34,6 +34,35 @@ func TestFind(t *testing.T) {
 	}
 }
 
+// A follower acknowledges a copy of a tentative write only if it has stored that run. Another try has the same origin.
+func TestHas(t *testing.T) {
+	stored := wire.Write{
+		Born: object.HLCOf(150), Stamp: object.Stamp{HLC: object.HLCOf(200), Node: 3}, Last: object.HLCOf(200) + 1,
+		Receipt: &wire.Receipt{Origin: wire.Origin{Node: 1, ID: 1}},
+	}
+	l := NewLog(object.HLCOf(100), time.Second)
+	if l.Has(&stored) {
+		t.Error("an empty log has the write")
+	}
+	l.Keep(&stored)
+	keep(l, 2, 300, nil)
+	if !l.Has(&stored) {
+		t.Error("the log lacks the write")
+	}
+	for name, change := range map[string]func(*wire.Write){
+		"origin":    func(m *wire.Write) { m.Receipt = &wire.Receipt{Origin: wire.Origin{Node: 1, ID: 3}} },
+		"partition": func(m *wire.Write) { m.Partition++ },
+		"primary":   func(m *wire.Write) { m.Stamp.Node++ },
+		"stamp":     func(m *wire.Write) { m.Last++ },
+	} {
+		other := stored
+		change(&other)
+		if l.Has(&other) {
+			t.Errorf("the log has a write with another %s", name)
+		}
+	}
+}
+
 // Records of all sizes fill several chunks, and end at all distances from the end of a chunk.
 func TestFindInAllChunks(t *testing.T) {
 	l := NewLog(0, time.Hour)

@@ -96,18 +96,24 @@ var (
 				Attempt: rapid.Uint8().Draw(t, "attempt"), Tell: rapid.Bool().Draw(t, "tell"), Acks: rapid.Bool().Draw(t, "acks"), Last: object.HLC(rapid.Uint64().Draw(t, "last")),
 				Stamp: anyStamp.Draw(t, "stamp"), For: object.NodeID(rapid.Uint64().Draw(t, "for")), Rows: list(t, anyRow, 6),
 				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"), Previous: object.HLC(rapid.Uint64().Draw(t, "previous")),
-				Record: anyRecord.Draw(t, "record"),
+				Record: anyRecord.Draw(t, "record"), Permitted: rapid.Bool().Draw(t, "permitted"),
+				Born: object.HLC(rapid.OneOf(rapid.Just[uint64](0), rapid.Uint64()).Draw(t, "born")),
 			}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
 			return &WriteReply{Header: anyHead.Draw(t, "head"), Status: anyStatus.Draw(t, "status"), Attempt: rapid.Uint8().Draw(t, "attempt"), Rows: list(t, anyRow, 3)}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
-			return &Forward{
+			m := &Forward{
 				Header: anyHead.Draw(t, "head"), Slot: anySlot.Draw(t, "slot"), Write: rapid.Bool().Draw(t, "write"), ReadLevel: rapid.Uint8().Draw(t, "read"),
 				WriteLevel: rapid.Uint8().Draw(t, "write level"), Sloppy: rapid.Uint8Range(0, sloppyBits).Draw(t, "sloppy"), Body: anyBytes(9000).Draw(t, "body"),
 				Limit: object.HLC(rapid.Uint64().Draw(t, "limit")), Origin: rapid.OneOf(rapid.Just(Origin{}), anyOrigin).Draw(t, "origin"),
 			}
+			if m.Write && m.Origin != (Origin{}) && rapid.Bool().Draw(t, "try") {
+				m.Try = Try{Born: object.HLC(rapid.Uint64Min(1).Draw(t, "born")), Number: rapid.Uint32().Draw(t, "number")}
+				m.Register = rapid.Bool().Draw(t, "register")
+			}
+			return m
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
 			return &Ask{Header: anyHead.Draw(t, "head"), What: rapid.Uint8().Draw(t, "what"), Body: anyBytes(9000).Draw(t, "body")}

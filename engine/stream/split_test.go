@@ -132,7 +132,7 @@ func TestNextID(t *testing.T) {
 		{"a new millisecond", 1, 1, ID{5, 7}, ID{testMs, 0}},
 		{"the same millisecond", 1, 1, ID{testMs, 7}, ID{testMs, 8}},
 		{"an explicit id ahead", 1, 1, ID{2000, 1 << 40}, ID{2000, 1<<40 + 1}},
-		{"the first node behind another", 1, 2, ID{testMs, own}, ID{testMs + 1, 0}},
+		{"the first node behind another", 1, 2, ID{testMs, own}, ID{testMs + 2, 0}}, // the next even millisecond
 		{"another node behind the first", 2, 1, ID{testMs, 7}, ID{testMs, own}},
 		{"another node behind itself", 2, 2, ID{testMs, own}, ID{testMs, own + 1}},
 		{"another node without sequences", 2, 2, ID{testMs, own + sequences - 1}, ID{testMs + 1, own}},
@@ -147,6 +147,56 @@ func TestNextID(t *testing.T) {
 		n.take(writer, nil)
 		if id, ok := n.open().NextID(); id != c.want || ok == c.want.IsZero() {
 			t.Errorf("%s: %v, %t, want %v", c.name, id, ok, c.want)
+		}
+	}
+}
+
+// Transactions see each other, so their ids are those of one Redis, whichever nodes run them.
+func TestTransactionsCountFromZero(t *testing.T) {
+	sides := []*side{newSide(t, 1), newSide(t, 2), newSide(t, 3)}
+	for _, n := range sides {
+		n.in.Ordered = true
+	}
+	run := func(i int, id ID) {
+		sides[i%3].addAt(id)
+		sides[(i+1)%3].take(sides[i%3], nil)
+	}
+	for i := range 6 {
+		id, _ := sides[i%3].open().NextIDAt(5)
+		wantIDs(t, "5-*", []ID{id}, ID{5, uint64(i)})
+		run(i, id)
+	}
+	for i, want := range []ID{{testMs, 0}, {testMs + 1, 0}, {testMs + 1, 1}, {testMs + 1, 2}, {testMs + 1, 3}, {testMs + 1, 4}} {
+		id, _ := sides[i%3].open().NextID()
+		wantIDs(t, "*", []ID{id}, want)
+		run(i, id)
+	}
+	run(0, ID{5000, 7})
+	wantIDs(t, "* after a client's id", []ID{sides[1].add()}, ID{5000, 8})
+}
+
+// In a split, the first node runs weak writes while a stand-in runs transactions. Both count from 0.
+func TestIDsOfAStandInAndOfWeakWritesDiffer(t *testing.T) {
+	for seed := range uint64(200) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		sides := []*side{newSide(t, 1), newSide(t, 2)}
+		sides[1].in.Ordered = true
+		seen := map[ID]bool{}
+		for range 40 {
+			i := rnd.IntN(2)
+			n := sides[i]
+			switch rnd.IntN(4) {
+			case 0:
+				n.take(sides[1-i], nil)
+			case 1:
+				n.in.Stamp.HLC = object.HLCOf(n.in.Now() + rnd.Int64N(3) + 1)
+			}
+			last := n.open().Last
+			id := n.add()
+			if seen[id] || !last.Before(id) || id.Seq >= sequences {
+				t.Fatalf("seed %d: node %d generates %v after %v. The ids so far: %v", seed, i+1, id, last, seen)
+			}
+			seen[id] = true
 		}
 	}
 }
