@@ -3,9 +3,7 @@
 package differential
 
 import (
-	"regexp"
 	"testing"
-	"time"
 
 	"github.com/rondokv/rondo/internal/test/harness"
 )
@@ -34,7 +32,7 @@ func playEpochs(t *testing.T, commands int, start func(*testing.T, Port) *Pair, 
 			played, kinds := 0, map[string]int{}
 			for n := 0; played < commands/len(on) && len(kinds) < maxDifferences; n++ {
 				e := epoch(port, seed, n)
-				d, steps, err := runOnUsualPrimaries(t, pair, e)
+				d, steps, err := pair.Run(e.Steps, e.Conns)
 				if err != nil {
 					t.Fatalf("epoch %d: %v", n, err)
 				}
@@ -48,20 +46,6 @@ func playEpochs(t *testing.T, commands int, start func(*testing.T, Port) *Pair, 
 			t.Logf("%s port: %d commands, seed %d; differences by command: %v", port, played, seed, kinds)
 			printReasons(t, pair)
 		})
-	}
-}
-
-// runOnUsualPrimaries plays an epoch. On a busy machine, a cluster goes around a late primary for some seconds, and the replica in its
-// place generates stream ids with large sequence numbers. The epoch then begins again. A difference that lasts is returned.
-func runOnUsualPrimaries(t *testing.T, pair *Pair, e Epoch) (d *Difference, steps int, err error) {
-	t.Helper()
-	large := regexp.MustCompile(`\d-\d{8,16}\b`)
-	for end := time.Now().Add(time.Minute); ; {
-		d, steps, err = pair.Run(e.Steps, e.Conns)
-		if d == nil || !pair.Port.onRing() || !large.MatchString(d.Rondo) || large.MatchString(d.Redis) || time.Now().After(end) {
-			return d, steps, err
-		}
-		t.Logf("the epoch begins again, after the reply %.100q", d.Rondo)
 	}
 }
 

@@ -11,9 +11,8 @@ import (
 
 // The times of docs/failures.md, with an allowance for probes and round trips.
 const (
-	untilLate     = 100 * time.Millisecond // two nodes in turn may have to find the silent node late
-	untilRepeated = 160 * time.Millisecond // an overwrite that was forwarded to the silent node
-	untilDead     = time.Second
+	untilLate = 100 * time.Millisecond // two nodes in turn may have to find the silent node late
+	untilDead = time.Second
 )
 
 // silence is a fault after which a node answers nothing. cause returns after more than untilDead.
@@ -47,8 +46,7 @@ func silences() []silence {
 
 // timedCommand is a command whose pauses are limited.
 type timedCommand struct {
-	name  string
-	limit time.Duration
+	name string
 	// send runs the command for the nth time on a key, and returns the reply that it must get.
 	send func(c *whole.Client, key string, n int) (reply any, outcome ledger.Outcome, want any)
 }
@@ -56,19 +54,23 @@ type timedCommand struct {
 func timedCommands() []timedCommand {
 	const script = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])"
 	return []timedCommand{
-		{"GET", untilLate, func(c *whole.Client, key string, _ int) (any, ledger.Outcome, any) {
+		{"GET", func(c *whole.Client, key string, _ int) (any, ledger.Outcome, any) {
 			reply, outcome := c.Do("GET", key)
 			return reply, outcome, nil
 		}},
-		{"SET", untilRepeated, func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
+		{"SET", func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
 			reply, outcome := c.Do("SET", key, n)
 			return reply, outcome, "OK"
 		}},
-		{"INCR", untilLate, func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
+		{"HSET", func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
+			reply, outcome := c.Do("HSET", key, n, "v")
+			return reply, outcome, 1
+		}},
+		{"INCR", func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
 			reply, outcome := c.Do("INCR", key)
 			return reply, outcome, n
 		}},
-		{"EVAL", untilLate, func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
+		{"EVAL", func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
 			reply, outcome := c.Do("EVAL", script, 2, key, key+":other")
 			return reply, outcome, n
 		}},
@@ -122,12 +124,8 @@ func pausesBeside(t *testing.T, c *whole.Cluster, victim *whole.Machine, s silen
 		loads[i].Finish()
 		figures := loads[i].TakeFigures()
 		t.Logf("%s beside a node that is %s: %s", k.name, s.name, figures)
-		limit := k.limit
-		if k.name == "SET" && s.name == "stuttering" {
-			limit = untilDead // the manual has no figure for an overwrite that meets the node's next pause too
-		}
-		if figures.Failed() > 0 || figures.Slowest > limit {
-			c.Failf("%s beside a node that is %s: %s; the limit is %s", k.name, s.name, figures, limit)
+		if figures.Failed() > 0 || figures.Slowest > untilLate {
+			c.Failf("%s beside a node that is %s: %s; the limit is %s", k.name, s.name, figures, untilLate)
 		}
 	}
 	end()
