@@ -152,3 +152,27 @@ func TestExpiredForwardEndsShortLimitsForAWhile(t *testing.T) {
 		t.Errorf("prompt: %t at once, %t meanwhile, %t afterwards", at, during, w.Prompt())
 	}
 }
+
+// TestJitter: links that stall by turns cause a verdict only until the detector has seen both stall.
+func TestJitter(t *testing.T) {
+	w := newWorld()
+	stall := func(id object.NodeID) {
+		w.frozen[id] = true
+		w.pass(80*ms, 1, 2)
+		w.frozen[id] = false
+		w.pass(900*ms, 1, 2)
+	}
+	for range 10 {
+		stall(1)
+		stall(2)
+	}
+	if w.Verdicts() > 1 {
+		t.Errorf("%d verdicts in 20 stalls", w.Verdicts())
+	}
+	w.pass(gapsLast, 1, 2)
+	w.frozen[1] = true
+	w.pass(32*ms, 1, 2)
+	if !w.Overdue(1) {
+		t.Error("a frozen peer is not overdue although the network has been calm")
+	}
+}
