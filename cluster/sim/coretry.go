@@ -86,5 +86,6 @@ func (t *coreTry) waitsForDisk() bool {
 		return true
 	}
 	// A weak write may begin again after a transaction. If it then changes nothing, its answer is like that of a read of this node's rows.
-	return rec.write && len(rec.evaluations) == 0 && w.readNeed(rec, rec.commands[0].key) == 1
+	// A forwarded read begins again when its replica is late.
+	return (rec.write || w.plan.judgesLate()) && len(rec.evaluations) == 0 && w.readNeed(rec, rec.commands[0].key) == 1
 }

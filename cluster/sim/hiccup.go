@@ -33,6 +33,9 @@ func (p *plan) calmForHiccups() {
 	p.think = 3 * contestRounds * second * Time(p.clients) / Time(p.ops) // so that the clients outlast the contest
 }
 
+// judgesLate reports whether nodes of the run find their peers late.
+func (p *plan) judgesLate() bool { return p.has(featureLate) || p.has(featureHiccups) }
+
 // stepped follows each step of a core.
 func (n *node) stepped() {
 	h, w := n.hiccup, n.w

@@ -10,7 +10,15 @@ import (
 func (w *world) promisesOrder(key int) bool {
 	k := &w.plan.keys[key]
 	recovered := k.receipts && k.class == classText && !w.keys[key].lax && !w.plan.has(featureLazy)
-	return w.plan.profile != ProfileChaos || k.class == classStrict || recovered
+	onePrimary := w.plan.profile != ProfileChaos && !(w.plan.judgesLate() && slices.ContainsFunc(w.keys[key].touched, storedUnacknowledged))
+	return onePrimary || k.class == classStrict || recovered
+}
+
+// storedUnacknowledged reports whether a write with plain-transactions has missed its level. Its primary stores it first, so it may lie
+// beneath the transactions of a node that went around that primary.
+func storedUnacknowledged(t touch) bool {
+	r := t.rec
+	return r.write && !r.byDefault() && len(r.runs) > 0 && (r.outcome != succeeded || r.covered)
 }
 
 // checkLinear is I10. One order of all operations on a key must explain what each of them saw, and no operation may come before one that
