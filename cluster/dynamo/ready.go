@@ -1,6 +1,8 @@
 package dynamo
 
 import (
+	"errors"
+
 	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
@@ -129,6 +131,7 @@ func (p *Partition) Refused(err error) {
 	p.en.RollBack()
 	err = &request.StoreError{Err: err}
 	undo, op := &p.en.Out.Undo, p.dispatch.ops.Storing
+	offer := undo.Receipted
 	undo.Receipted = nil
 	if undo.Result != nil {
 		undo.Result.Done = false
@@ -148,6 +151,13 @@ func (p *Partition) Refused(err error) {
 		p.voter.VoteRefused()
 	case undo.Settles != 0:
 		p.voter.SettleRefused()
+	case undo.Reply != nil && offer == undo.Write && offer != nil && !errors.Is(err, object.ErrMayBeStored):
+		// Without a final refusal, the primary's client would get a timeout instead of the store's error.
+		p.replica().refuseOffer(offer, undo.Reply)
+		if undo.Reply.Status == wire.StatusOK { // an earlier copy was stored, and may not be durable yet
+			undo.Reply.Status = wire.StatusFull
+		}
+		p.en.Out.Send(undo.ReplyTo, undo.Reply)
 	case undo.Reply != nil: // a peer's rows
 		undo.Reply.Status, undo.Reply.Rows = wire.StatusFull, nil
 		p.en.Out.Send(undo.ReplyTo, undo.Reply)

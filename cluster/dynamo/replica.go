@@ -215,7 +215,12 @@ func (rp *replica) judge(from object.NodeID, m *wire.Write, reply *wire.WriteRep
 			return err
 		}
 	}
-	// The write may have come before, and may come again.
+	rp.refuseOffer(m, reply)
+	return nil
+}
+
+// refuseOffer answers a tentative write that this step does not store. The write may have come before, and may come again.
+func (rp *replica) refuseOffer(m *wire.Write, reply *wire.WriteReply) {
 	before := rp.Recall(&wire.Recall{Header: m.Header, Origin: coord.TryOf(m).Origin, Born: m.Born})
 	switch {
 	case m.Receipt == nil:
@@ -226,7 +231,6 @@ func (rp *replica) judge(from object.NodeID, m *wire.Write, reply *wire.WriteRep
 	default:
 		reply.Status = wire.StatusUnable
 	}
-	return nil
 }
 
 // mergeWrite merges the rows of a Write, and tells what shadows them.
