@@ -15,8 +15,8 @@ import (
 
 // handover is what a partition remembers of the writes that other primaries have run.
 type handover struct {
-	foreign object.HLC // the latest stamp of such a write
-	records outbox.Handover
+	foreign object.HLC       // the latest stamp of such a write
+	records *outbox.Handover // nil until a record of another owner is stored
 }
 
 // hasOnePrimary reports whether a write takes its place in the one order of its keys. Weaker levels may run at several nodes for good.
@@ -50,7 +50,9 @@ func (en *Env) OrderRecord(r *request.Call) {
 
 func (en *Env) followRecords(own object.HLC) {
 	feed := &en.Opts.Outbox.Feed
-	en.handover.records.Follow(feed, own)
+	if h := en.handover.records; h != nil {
+		h.Follow(feed, own)
+	}
 	for _, id := range en.Place.IDs {
 		if en.isSilent(id) {
 			feed.FollowSilent(id, own)
@@ -68,6 +70,9 @@ func (en *Env) noteWrite(m *wire.Write) {
 		en.handover.foreign = max(en.handover.foreign, m.Last)
 	}
 	if r := m.Record; r != nil && len(r.Events) > 0 && r.Owner != en.Opts.ID {
+		if en.handover.records == nil {
+			en.handover.records = new(outbox.Handover)
+		}
 		en.handover.records.Stored(r.Owner, outbox.IDOf(r))
 	}
 }
