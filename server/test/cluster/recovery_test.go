@@ -217,9 +217,18 @@ func TestOverwritesOutliveThePrimary(t *testing.T) {
 
 // RQ's worker sends these for each job, and exits at an error reply.
 func TestExpiriesOutliveThePrimary(t *testing.T) {
-	for _, c := range []struct{ write, left string }{{"EXPIREAT k 5000000000", ":5000000000"}, {"PERSIST k", ":-1"}} {
-		t.Run(c.write, func(t *testing.T) {
+	for _, c := range []struct {
+		write, left string
+		plain       bool
+	}{
+		{"EXPIREAT k 5000000000", ":5000000000", false}, {"PERSIST k", ":-1", false},
+		{"EXPIREAT k 5000000000", ":5000000000", true}, {"PERSIST k", ":-1", true},
+	} {
+		t.Run(fmt.Sprint(c.write, ", plain ", c.plain), func(t *testing.T) {
 			eachDeath(t, func(_ *testing.T, f *failover, d death) {
+				if c.plain {
+					withoutRegister(f.Cluster)
+				}
 				f.c.Want(":1", "AT", "ALL", "HSET", "k", "f", "v")
 				f.c.Want(":1", "AT", "ALL", "EXPIRE", "k", "1000")
 				f.dies(d, nil, c.write)
@@ -248,6 +257,11 @@ func TestWritesThatKeepTheirTimeout(t *testing.T) {
 // Another client writes the key during the recovery. A write that a replica has got comes before that write, and any other write after it.
 func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
 	t.Parallel()
+	t.Run("default", func(t *testing.T) { testSharedOverwrites(t, func(*servertest.Cluster) {}) })
+	t.Run("plain", func(t *testing.T) { testSharedOverwrites(t, withoutRegister) })
+}
+
+func testSharedOverwrites(t *testing.T, configure func(*servertest.Cluster)) {
 	type result struct{ reply, between, left string }
 	for i, c := range []struct {
 		fill, write, between, read string
@@ -265,6 +279,7 @@ func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
 			}
 			servertest.RunVirtual(t, c.write+" "+d.name, func(t *testing.T) {
 				f, want := newFailover(t, (i+j)%3), c.first
+				configure(f.Cluster)
 				if d.replicas == 0 {
 					want = c.second
 				}
@@ -278,42 +293,61 @@ func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
 	}
 }
 
-// The receipt is lost, but a client of the primary sees the value and deletes it. A repeat would bring the value back.
+// sendWithoutReceipts sends a write, and returns when the primary has run it. No other node gets a message with its receipt.
+func (f *failover) sendWithoutReceipts(words ...string) {
+	f.Lose.Store(new(func(from, _ object.NodeID, m peerwire.Message) bool {
+		w, ok := m.(*peerwire.Write)
+		return ok && w.Receipt != nil && from == object.NodeID(f.primary+1)
+	}))
+	f.c.Send(servertest.Encode(words...))
+	synctest.Wait()
+}
+
+// The receipt is lost, but a client of the primary sees the field and deletes it. A repeat would bring the field back.
 func TestSeenOverwriteIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f, reached := newFailover(t, 1), make(chan struct{}, 16)
-		lose := func(_, _ object.NodeID, m peerwire.Message) bool {
-			w, ok := m.(*peerwire.Write)
-			if ok = ok && w.Receipt != nil; ok {
-				reached <- struct{}{}
-			}
-			return ok
-		}
-		f.Lose.Store(&lose)
-		f.c.Send(servertest.Encode("SET", "k", "v"))
-		<-reached
-		r := f.Servers[f.primary]
-		r.DialForward().Want(":1", "DEL", "k")
+		f := newFailover(t, 1)
+		withoutRegister(f.Cluster)
+		f.sendWithoutReceipts("HSET", "k", "f", "v")
+		f.Servers[f.primary].DialForward().Want(":1", "HDEL", "k", "f")
 		f.Kill(f.primary, 2)
 		f.c.Next("-TIMEOUT unknown, acks 0 of 1")
-		f.c.Want("nil", "GET", "k")
+		f.c.Want("nil", "HGET", "k", "f")
+	})
+}
+
+// Nobody sees a SET that no follower has, so it can run again.
+func TestUndecidedSetIsUnseen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 1)
+		f.sendWithoutReceipts("SET", "k", "v")
+		f.Servers[f.primary].DialForward().Want("nil", "GET", "k")
+		f.Kill(f.primary, 2)
+		f.c.Next("OK")
+		f.c.Want(`"v"`, "GET", "k")
 	})
 }
 
 // The primary loses the replies to a write and to its repeat, and is never found dead.
 func TestLostRepeatIsRecovered(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		f := newFailover(t, 1)
-		var replies atomic.Int32
-		lose := func(_, _ object.NodeID, m peerwire.Message) bool {
-			_, reply := m.(*peerwire.ForwardReply)
-			return reply && replies.Add(1) <= 2
-		}
-		f.Lose.Store(&lose)
-		f.c.Want(":1", "SADD", "k", "a")
-	})
+	for _, plain := range []bool{false, true} {
+		servertest.RunVirtual(t, fmt.Sprint("plain ", plain), func(t *testing.T) {
+			f := newFailover(t, 1)
+			if plain {
+				withoutRegister(f.Cluster)
+			}
+			var replies atomic.Int32
+			lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+				_, reply := m.(*peerwire.ForwardReply)
+				return reply && replies.Add(1) <= 2
+			}
+			f.Lose.Store(&lose)
+			f.c.Want(":1", "SADD", "k", "a")
+		})
+	}
 }
 
 // A write that no link has taken has not started, whatever the command.
@@ -596,7 +630,7 @@ func TestWatchOutlivesThePrimary(t *testing.T) {
 	}
 }
 
-// In an ordinary database the SET would get TIMEOUT, because another write comes in between.
+// Another write comes in between.
 func TestOverwriteOfOneSlotOutlivesThePrimary(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -661,6 +695,7 @@ func heardUntilEnd(c *servertest.Client) string {
 // wantHeard compares what subscribers have got with the channels in want, in any order.
 func wantHeard(publisher *servertest.Client, subscribers []*servertest.Client, want string) {
 	publisher.T.Helper()
+	<-time.After(2 * time.Second) // a subscriber's node holds the events of a key whose primary changes
 	publisher.Do("PUBLISH", "news", "end")
 	for i, c := range subscribers {
 		if got := heardUntilEnd(c); !sameWords(got, want) {
@@ -718,16 +753,13 @@ func TestEffectsOutliveThePrimary(t *testing.T) {
 	}
 }
 
-// The event of an overwrite is sent once if a replica has the first run.
+// The event of a blind write is sent once, however far its first try has come.
 func TestEventOfARepeatedOverwrite(t *testing.T) {
 	eachDeath(t, func(_ *testing.T, f *failover, d death) {
-		subscribers, want := f.listenAtSurvivors(), "set"
-		if d.runs && d.replicas == 0 {
-			want = "set set"
-		}
+		subscribers := f.listenAtSurvivors()
 		f.dies(d, nil, "SET k v")
 		f.c.Next("OK")
-		wantHeard(f.c, subscribers, want)
+		wantHeard(f.c, subscribers, "set")
 	})
 }
 
@@ -742,7 +774,6 @@ func TestEffectsOutliveThePrimaryAfterItsReply(t *testing.T) {
 			return from == 3 && isMessage[*peerwire.Notice](m)
 		}))
 		c.Want(":1", "EVAL", publishingScript, "1", key)
-		<-time.After(time.Second)
 		wantHeard(c, subscribers, "incrby news shard")
 
 		c.Want(":1", "EVAL", publishingScript, "1", key)
@@ -778,7 +809,6 @@ func TestEventOutlivesTheBallot(t *testing.T) {
 			return to == 1 && isMessage[*peerwire.Accepted](m) && time.Now().Before(until)
 		}))
 		c.Want(":2", "INCR", key)
-		<-time.After(2 * time.Second) // the event is contested
 		wantHeard(c, subscribers, "incrby")
 	})
 }

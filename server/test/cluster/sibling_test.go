@@ -308,14 +308,14 @@ func TestSiblingsOverMaxmemory(t *testing.T) {
 	}
 }
 
-// A repeated write would leave its first run on the dead node as a sibling, which returns after the client has deleted the key.
+// A plain repeat would leave its first run on the dead node as a sibling. These writes are transactions, and run exactly once.
 func TestSiblingWritesAreNotRepeated(t *testing.T) {
 	t.Parallel()
 	for _, write := range []string{"SET " + cart + " v", "SETEX " + cart + " 100 v"} {
 		servertest.RunVirtual(t, write, func(t *testing.T) {
 			f := newFailover(t, 1)
 			f.dies(deaths[1], nil, write)
-			f.c.Next("-TIMEOUT unknown, acks 0 of 1")
+			f.c.Next("OK")
 			f.returns()
 			f.c.Do("CONSISTENCY", "ALL")
 			siblingsOf(f.c, cart, `["v"]`)
