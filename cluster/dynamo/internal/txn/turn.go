@@ -124,7 +124,7 @@ func (tx *Transactions) pass(now timing.Time) {
 		case tx.mustAwaitPermission(): // Step has dismissed it
 		case op.Reads.Flush != 0: // it has waited only for the fence
 			tx.dispatcher.BeginAgain(now, op)
-		case !tx.tries.permits(op.Req) && !tx.ops.Offers(op.Reads.Keys):
+		case !tx.tries.permits(op.Req):
 			tx.awaitSearch(now, op)
 		case tx.blocksPermission(op):
 			tx.Agenda.First(local.Work{Kind: local.WorkSwitch, Op: op.ID})
