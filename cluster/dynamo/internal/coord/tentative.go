@@ -190,6 +190,9 @@ func (co *Coordinator) offerTo(now timing.Time, op *inflight.Op, followers infli
 // decide stores a tentative write that follower i has stored, and sends it to the replicas that will not get it otherwise.
 func (co *Coordinator) decide(now timing.Time, op *inflight.Op, i int) {
 	m := Decided(op.Replicate.Sent)
+	if op.Req != nil {
+		co.ops.Resume(op)
+	}
 	op.Phase = inflight.Awaiting
 	op.Tentative.AgainAt = 0
 	co.ops.EndOffer(op)
