@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/outbox/feed"
@@ -168,7 +170,9 @@ func (h feedHost) Run(requests []*dynamo.Request) {
 		calls[i].machine.Start(t.Time())
 	}
 	for i, c := range calls {
-		c.machine.Finish()
+		if recoverable := c.machine.Finish(); recoverable && c.Write {
+			c.runRecovery(c.Op.(*sinkOp))
+		}
 		requests[i].Err = c.Err
 		w.trace.line(w.now, t.node.index, onRelay, [3]uint64{uint64(c.Slot), b2u(c.Write), b2u(c.Err == nil)}, nil)
 	}
@@ -185,8 +189,16 @@ type compoundOp interface {
 // sinkOp adds the simulator's header to the body of a sink's operation.
 type sinkOp struct{ compoundOp }
 
-func (o *sinkOp) Needs() dynamo.Needs   { return dynamo.Needs{Forward: o, Compound: o} }
+func (o *sinkOp) Needs() dynamo.Needs   { return dynamo.Needs{Forward: o, Compound: o, Recovery: o} }
 func (*sinkOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+
+// An append is a transaction, so its recovery.Op needs neither a renewal nor a repeat.
+
+func (*sinkOp) Abandoned() bool                                     { return false }
+func (*sinkOp) WantsReceipt() bool                                  { return false }
+func (*sinkOp) Pops() bool                                          { return false }
+func (*sinkOp) Renewal(object.HLC) dynamo.ForwardedOp               { return nil }
+func (*sinkOp) Repeat(object.HLC, *receipt.Receipt) recovery.Repeat { return nil }
 
 func (o *sinkOp) AppendBody(dst []byte) []byte {
 	return o.compoundOp.AppendBody(binary.AppendUvarint(dst, sinkID))

@@ -30,7 +30,7 @@ func (p *plan) calmForHiccups() {
 	p.faults, p.repeat = [faultKinds]faultPlan{}, 0
 	p.deadline = 2 * longestPause // the default of operation-timeout
 	p.netMin, p.netMean, p.syncMean = min(p.netMin, 200*microsecond), min(p.netMean, 500*microsecond), min(p.syncMean, millisecond)
-	p.think = 3 * contestRounds * second * Time(p.clients) / Time(p.ops) // so that the clients outlast the contest
+	p.think = 3 * contestRounds * second * Time(p.clients) / Time(max(p.ops, 1)) // so that the clients outlast the contest
 }
 
 // judgesLate reports whether nodes of the run find their peers late.

@@ -27,6 +27,7 @@ func (p *plan) drawRelay(r rng) relayPlan {
 	}
 	if p.profile == ProfileCalm || p.onlyHiccups { // a slow write is no fault
 		g.limits.PatienceMillis = 30_000
+		g.timeout = 5 * second // as in the product, where a paused owner does not count as down
 	}
 	return g
 }

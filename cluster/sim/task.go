@@ -89,8 +89,8 @@ func (t *task) ask(peer *node, timeout Time, handler func() ([]byte, error)) ([]
 	}
 	clock, delay := n.Now(), w.plan.netMin+w.questions.around(w.plan.netMean)
 	t.Sleep(delay)
-	if rest := peer.pausedUntil - w.now; rest > 0 && delay+rest < timeout {
-		t.Sleep(rest + microsecond)
+	for end := w.now - delay + timeout; w.now < peer.pausedUntil && peer.pausedUntil < end; {
+		t.Sleep(peer.pausedUntil - w.now + microsecond)
 	}
 	lost := w.phase == chaos && (w.link(n, peer).cuts+w.link(peer, n).cuts > 0 || w.questions.chance(w.loss()))
 	if lost || !peer.up || peer.pausedUntil > w.now {
