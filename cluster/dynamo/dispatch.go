@@ -65,7 +65,7 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 	if relayed {
 		return
 	}
-	switch forwarded := r.From.Node != 0 && !r.DivertedHere(); {
+	switch forwarded := r.From.Node != 0 && !r.DivertedHere() && !dp.returns(r, first); {
 	case r.AtPrimary() && dp.Place.Leads() && (first == dp.Place.Self || forwarded || r.StandsIn):
 		dp.runPrimary(now, r, &reads)
 	case first >= 0 && !forwarded:
@@ -82,6 +82,12 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 	default:
 		dp.beginWithoutReplicas(now, r, &reads)
 	}
+}
+
+// returns reports whether a peer's transaction goes on to an earlier replica, because this node stands in for it no longer. Otherwise the two
+// would take the ballot from each other until the transaction's deadline. It moves only up the list, so it cannot go in a circle.
+func (dp *dispatcher) returns(r *request.Call, first int) bool {
+	return r.Displaced && first >= 0 && first < dp.Place.Self && r.MayRelay()
 }
 
 // choose returns which replica is to run an operation, -1 when none is alive: of a write the primary, but at the local
@@ -226,6 +232,9 @@ func (dp *dispatcher) unavailable(r *request.Call) {
 // BeginAgain begins an operation once more of which nothing was stored.
 func (dp *dispatcher) BeginAgain(now Time, op *inflight.Op) {
 	r, waited := op.Req, op.Lock != nil || op.Phase == inflight.AwaitingPermission
+	for member := range r.Each {
+		member.Displaced = member.Displaced || op.Lock != nil && !dp.voter.Follows(dp.Opts.ID)
+	}
 	dp.ops.Resume(op)
 	dp.ops.Detach(op)
 	if r.Members != nil {

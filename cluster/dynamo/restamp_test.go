@@ -183,4 +183,3 @@ func TestStampedAgainOverALaterFlush(t *testing.T) {
 type recoverableOp struct{ *trialOp }
 
 func (recoverableOp) WantsReceipt() bool { return true }
-

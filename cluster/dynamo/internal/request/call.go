@@ -27,6 +27,7 @@ type TryState struct {
 	InEvaluation bool        // see Request.Evaluating
 	Joint        bool        // it runs in all partitions that it needs at once
 	StandsIn     bool        // the primary cannot reach the rows, so the request does not return there when it begins again
+	Displaced    bool        // another node has taken the ballot while the request was in this node's lock queue
 	ByElements   bool        // it does not gather by summaries
 	ByWitness    bool        // the sum of a key's elements has left its type open
 	Weak         weakWait
@@ -163,7 +164,7 @@ func (r *Call) StaysHere() bool {
 // MayRelay reports whether a request may take one more hop. The leader finds the datacenter of a local level from the last sender.
 func (r *Call) MayRelay() bool {
 	local := r.WriteLevel.Level == quorum.LocalQuorum || r.WriteLevel.Level == quorum.LocalOne
-	return r.InRegister() && !local && (r.From.Node == 0 || r.From.Relay || r.DivertedHere()) && NeedsOf(r.Op).Forward != nil
+	return r.InRegister() && !local && (r.From.Node == 0 || r.From.Relay || r.DivertedHere() || r.Displaced) && NeedsOf(r.Op).Forward != nil
 }
 
 // MayWait reports whether a request waits for busy nodes. A batch does if its members do, since their nodes get the busy notices too.
