@@ -24,7 +24,7 @@ func TestLocksOnStandaloneNode(t *testing.T) {
 }
 
 func TestLocksOnCluster(t *testing.T) {
-	checkLocks(t, harness.StartRing(t, 3).Nodes[0])
+	checkLocks(t, harness.StartRing(t, 3, harness.Options{}).Nodes[0])
 }
 
 func TestLocksUnderPrefixRules(t *testing.T) {
