@@ -22,19 +22,20 @@ type Step struct {
 	Reply resp.Value
 	Invocation
 
-	scatter  *Scatter   // of a command that runs slot by slot
-	body     body       // the encoding of an operation that is more than its Invocation
-	keyless  command.Op // a script that has ended without touching a key
-	panicked *evalPanic
-	events   *push.Notifier
-	watches  *watchTable      // may be nil
-	noLoop   *tracking.Client // gets no invalidations for this step's writes
-	soleKeys [][]byte         // see command.Member.SoleKeys
-	client   Client           // nil if the step is never abandoned
-	batched  command.MemberState
-	effects  *effects // from the reply of a home, until they are published
-	level    uint8    // counter.LevelIndex
-	write    bool
+	scatter   *Scatter   // of a command that runs slot by slot
+	body      body       // the encoding of an operation that is more than its Invocation
+	keyless   command.Op // a script that has ended without touching a key
+	panicked  *evalPanic
+	events    *push.Notifier
+	watches   *watchTable      // may be nil
+	noLoop    *tracking.Client // gets no invalidations for this step's writes
+	soleKeys  [][]byte         // see command.Member.SoleKeys
+	client    Client           // nil if the step is never abandoned
+	batched   command.MemberState
+	published object.HLC // the stamp of the latest evaluation whose events were published
+	effects   *effects   // from the reply of a home, until they are published
+	level     uint8      // counter.LevelIndex
+	write     bool
 	// grouped marks the step of a Group.
 	grouped bool
 	// awaited marks a step of EXEC or WATCH. It needs its whole reply in memory, and publishes only after Node.Finish.
@@ -230,9 +231,10 @@ func (t *Step) IsCompound() bool { return command.Compound(t.op) }
 // Likely returns the keys that two-phase commit fetches in its first round trip.
 func (t *Step) Likely() []object.KeyRef { return command.LikelyOf(t.op) }
 
-// Stored publishes the keyspace notifications of the step's write.
+// Stored publishes the keyspace notifications of the step's write, once for each evaluation.
 func (t *Step) Stored() {
-	if !t.batched.Unchanged {
+	if at := t.batched.Order.At; !t.batched.Unchanged && (at == 0 || at != t.published) {
+		t.published = at
 		t.events.NotifyWrite(t.op, t.batched.Order)
 	}
 }

@@ -109,7 +109,7 @@ func (r *Call) Receipt() *wire.Receipt {
 }
 
 // TakeReceipt makes the reply in a receipt the request's reply. The reply is empty if the client's own node has evaluated the transaction,
-// since the operation still holds it there. That try has ended before its commit, so Needs.Stored was not called.
+// since the operation still holds it there. That try may have ended before this node stored it, so Needs.Stored is called again.
 func (r *Call) TakeReceipt(reply []byte) {
 	switch {
 	case r.From.Node != 0:
