@@ -93,7 +93,7 @@ func (w *world) checkText(rec *record, c *command, saw *seen) {
 // Every answer of an operation that read at QUORUM counts as such a read.
 //
 // If f was acknowledged below QUORUM, w may lose to it: a fast clock's write at ONE wins while that clock is ahead. But if w had
-// seen f, it comes after f. So once w is acknowledged at QUORUM, f never shows again, even if f is blind and is stamped again.
+// seen f, it comes after f. So once w is acknowledged at QUORUM, f never shows again.
 func (w *world) checkOrder(rec *record, i int) {
 	c, saw, b := &rec.commands[i], &rec.results[i].saw, &rec.before[i]
 	if b.need < w.majority(c.key) {
@@ -132,42 +132,14 @@ func (w *world) checkOrder(rec *record, i int) {
 func (w *world) checkReplaced(rec *record, c *command, token uint64) {
 	o, ok := w.keys[c.key].replaced[token]
 	t, known := w.byToken(token)
-	if !ok || !known || o.finished >= rec.invoked || w.keys[c.key].lax && untold(t, o) {
+	if !ok || !known || o.finished >= rec.invoked {
 		return
 	}
 	w.fail("I9 fresh", c.key, "it shows %v, over which somebody wrote who had seen it, acknowledged at %d ms: %v", t.rec, o.finished/millisecond, rec)
 }
 
-// checkAgain is I9 for a blind write that was stamped again: not above an acknowledged operation that had seen it and that its node knew of.
-// Nobody has to read the key meanwhile for it to show.
-func (w *world) checkAgain(token uint64) {
-	t, ok := w.byToken(token)
-	if !ok {
-		return
-	}
-	key := t.command().key
-	o, ok := w.keys[key].replaced[token]
-	at, knew := t.rec.written[t.i], t.rec.knew[t.i]
-	if !ok || !t.command().verb.blind() || len(t.rec.evaluations) == 0 || !t.rec.stamps[t.i][0].Before(o.by) ||
-		!o.by.Before(at) || at.Node == o.by.Node || knew.Before(o.by) {
-		return
-	}
-	w.fail("I9 fresh", key, "%v was stamped again above %v, which had seen it and was acknowledged at %d ms", t.rec, o.by, o.finished/millisecond)
-}
-
-// untold reports whether a blind write was stamped again above an operation of another primary that had seen it, because the
-// write's own node could not know of that operation. The write was still under way, and neither the replica that reported it
-// shadowed nor the node's own rows had the operation. Otherwise the value would name it as replaced. While two nodes act as the
-// primary, an overwritten value may therefore show again. That excuses only a key with weak writes or plain-transactions.
-func untold(t touch, o overwritten) bool {
-	at := t.rec.written[t.i]
-	return t.command().verb.blind() && len(t.rec.evaluations) > 0 && t.rec.stamps[t.i][0].Before(at) && // stamped again
-		at.Node != o.by.Node && (t.rec.outcome != succeeded || o.finished < t.rec.finished) && t.rec.knew[t.i].Before(o.by)
-}
-
 // checkPrimary is I16: operations that one node evaluated in one life keep their order. The node evaluates them on its own rows,
-// one after the other, and clients may know that order from its answers. A blind write that is stamped again must not overtake a
-// later one.
+// one after the other, and clients may know that order from its answers.
 func (w *world) checkPrimary(rec *record, c *command, token uint64) {
 	t, ok := w.byToken(token)
 	if !ok || len(t.rec.evaluations) == 0 {

@@ -91,9 +91,6 @@ func (w *world) learn(rec *record) {
 			if writes >= majority {
 				k.edges.pass(rec, c)
 				k.replace(rec, i)
-				if token, ok := lastToken(res.saw.text); ok && res.looked {
-					w.checkAgain(token)
-				}
 				k.settle(rec, i)
 				if res.at != 0 {
 					k.ended = append(k.ended, touch{rec, i})

@@ -62,7 +62,6 @@ type record struct {
 	ends        [][]int64        // by command: expiries that its evaluations wrote
 	texts       [][]string       // by command: strings that its evaluations wrote
 	gone        [][]uint64       // by command: siblings that its evaluations superseded
-	knew        []object.Stamp   // by command: what the value with the greatest stamp says that its writer knew of
 	stored      bool             // something of it was in a row
 	before      []before         // by command: what was known of the key when it began
 }
@@ -191,7 +190,7 @@ func (w *world) invoke(client int, n *node, commands []command, levels [2]quorum
 	rec := &record{
 		id: uint32(len(w.records)), client: client, node: n.index, commands: commands, multi: multi, levels: levels,
 		invoked: w.now, timeout: timeout, replicas: w.fewest(), stamps: make([][]object.Stamp, len(commands)),
-		written: make([]object.Stamp, len(commands)), knew: make([]object.Stamp, len(commands)), texts: make([][]string, len(commands)), ends: make([][]int64, len(commands)), gone: make([][]uint64, len(commands)),
+		written: make([]object.Stamp, len(commands)), texts: make([][]string, len(commands)), ends: make([][]int64, len(commands)), gone: make([][]uint64, len(commands)),
 	}
 	rec.transacts = (rec.id%5 == 0) == w.plan.has(featurePlain)
 	for i := range commands {
