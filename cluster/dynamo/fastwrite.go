@@ -63,12 +63,21 @@ func mayOverwrite(p *Partition, reads *object.ReadSet) bool {
 	if !reads.Blind || reads.Local || reads.Ticks > 1 || len(reads.Elements) > 0 {
 		return false
 	}
-	for e := p.fast.first; e != nil; e = e.next {
-		if w, ok := e.op.(*fastWrite); ok && w.acks == 0 && local.SameRef(w.row[0].Ref, reads.Keys[0]) {
+	for w := range p.fast.offers {
+		if local.SameRef(w.row[0].Ref, reads.Keys[0]) {
 			return false
 		}
 	}
 	return true
+}
+
+// offers yields the writes that no follower has acknowledged.
+func (l *fastList) offers(yield func(*fastWrite) bool) {
+	for e := l.first; e != nil; e = e.next {
+		if w, ok := e.op.(*fastWrite); ok && w.acks == 0 && !yield(w) {
+			return
+		}
+	}
 }
 
 // leadsWrites reports whether this node is the undisputed primary, and would send a write to all replicas at once.
@@ -128,7 +137,7 @@ func (w *fastWrite) offer(f *FastPath, p *Partition, now Time, try request.Try) 
 	p.dispatch.begun++
 	p.fast.add(&w.fastEntry)
 	for _, id := range en.Place.IDs[1:] {
-		f.Driver.Send(Envelope{To: id, Message: m}) // a lost message gives a hint at the deadline
+		f.Driver.Send(Envelope{To: id, Message: m})
 	}
 }
 

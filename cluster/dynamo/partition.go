@@ -196,6 +196,9 @@ func (p *Partition) OldestEntry() object.HLC {
 	for _, op := range p.dispatch.ops.Offered {
 		stamps = append(stamps, op.Replicate.Stamp)
 	}
+	for w := range p.fast.offers {
+		stamps = append(stamps, w.sent.Stamp)
+	}
 	if len(stamps) == 0 {
 		return 0
 	}

@@ -248,10 +248,10 @@ func (pm *permission) ask(now Time) {
 
 // AskAgain repeats the questions that were given up, if one of their owners seems to be alive.
 func (pm *permission) AskAgain(now Time) {
-	if pm.contest == nil || pm.Asking() || now < pm.again || !slices.ContainsFunc(pm.missing, func(m missing) bool { return m.unreachable && pm.Host.Alive(m.node) }) {
-		return
+	due := pm.contest != nil && !pm.Asking() && now >= pm.again
+	if due && slices.ContainsFunc(pm.missing, func(m missing) bool { return m.unreachable && pm.Host.Alive(m.node) }) {
+		pm.askPermissions(now)
 	}
-	pm.askPermissions(now)
 }
 
 // beginAsking opens the questions for the missing permissions.

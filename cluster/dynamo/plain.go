@@ -134,6 +134,8 @@ func (pl plain) ReadMore(now Time, op *inflight.Op) { pl.dispatcher.BeginAgain(n
 // Locked implements inflight.Role. A replica that refuses a write may only have missed this node's latest version of the register.
 func (pl plain) Locked(now Time, op *inflight.Op) {
 	switch tx := pl.txns.need(); {
+	case op.Phase == inflight.Gathering && op.Flush:
+		tx.AwaitBallot(now, op)
 	case op.Phase == inflight.Gathering:
 		tx.Divert(now, op, route.Locked)
 	case op.Write && pl.voter.Follows(pl.Opts.ID) && pl.permission.Undisputed():
@@ -141,8 +143,11 @@ func (pl plain) Locked(now Time, op *inflight.Op) {
 	}
 }
 
-// Guard implements inflight.Role.
+// Guard implements inflight.Role. A flush must not meet the fence of another node's ballot.
 func (pl plain) Guard(op *inflight.Op) (wire.Guard, wire.Ballot) {
+	if op.Flush && pl.Place.NeedsPermission(op.Req) {
+		return wire.GuardBallot, pl.voter.OwnBallot()
+	}
 	return guardOf(pl.Env, op), wire.Ballot{}
 }
 

@@ -123,7 +123,9 @@ func (p *Partition) MayUseReserve() bool { return p.en.MayUseReserve() }
 // Refused takes back what the step did because the store refused its writes: nothing was stored. Another owner runs the step's
 // operation if it can. The exception is an err that wraps object.ErrMayBeStored.
 func (p *Partition) Refused(err error) {
-	local.Empty(&p.en.Out.Ready.Stored)
+	if p.en.Out.Undo.Decided == nil { // a decided write has happened, whatever this store says
+		local.Empty(&p.en.Out.Ready.Stored)
+	}
 	if !p.en.Out.Step.Batch {
 		return
 	}
@@ -161,10 +163,10 @@ func (p *Partition) Refused(err error) {
 	case undo.Reply != nil: // a peer's rows
 		undo.Reply.Status, undo.Reply.Rows = wire.StatusFull, nil
 		p.en.Out.Send(undo.ReplyTo, undo.Reply)
-	case undo.Decided:
+	case undo.Decided != nil:
 		p.permission.storeRefused(err)
 		p.hints.Refused(hints)
-		p.dispatch.coord.NotStored(op)
+		p.dispatch.coord.NotStored(undo.Decided)
 	case op != nil && op.Req != nil:
 		p.dispatch.operationRefused(op, err)
 	case p.en.Out.Current.Alone != nil:

@@ -383,7 +383,7 @@ func (p *Partition) doWorks(now Time) {
 		w := p.en.Agenda.Next()
 		p.dispatch.ops.Storing, p.en.Out.Undo.Vote, p.en.Out.Current.Alone = nil, nil, nil // of what was done before in this step, which made no batch
 		p.en.Out.Undo.Write, p.en.Out.Undo.Frees, p.en.Out.Undo.Grows = nil, false, false
-		p.en.Out.Undo.Decided = false
+		p.en.Out.Undo.Decided = nil
 		p.en.Out.Undo.Round, p.en.Out.Undo.Applies, p.en.Out.Undo.Settles = 0, 0, 0
 		switch w.Kind {
 		case local.WorkOwnRows:

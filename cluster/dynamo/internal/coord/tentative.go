@@ -196,11 +196,11 @@ func (co *Coordinator) decide(now timing.Time, op *inflight.Op, i int) {
 	op.Phase = inflight.Awaiting
 	op.Tentative.AgainAt = 0
 	co.ops.EndOffer(op)
-	co.ops.Storing, co.Out.Undo.Decided = op, true
+	co.Out.Undo.Decided = op.Replicate.Sent
 	co.Opts.Outbox.Replicating(m.Record)
 	if err := co.MergeOwnWrite(m); err != nil {
 		co.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: op.Tentative.Keys[0], Err: err})
-		co.NotStored(op)
+		co.NotStored(op.Replicate.Sent)
 	} else {
 		co.Out.Undo.Receipted = m
 	}
@@ -229,7 +229,9 @@ func (co *Coordinator) decideInLaterRing(now timing.Time, op *inflight.Op, m *wi
 }
 
 // NotStored counts this node out of its own tentative write, which a follower has stored.
-func (co *Coordinator) NotStored(op *inflight.Op) {
-	co.Receipts.Horizon = max(co.Receipts.Horizon, op.Tentative.Try.Born+1)
-	op.Fail(op.Self)
+func (co *Coordinator) NotStored(offered *wire.Write) {
+	co.Receipts.Horizon = max(co.Receipts.Horizon, offered.Born+1)
+	if op := co.ops.Find(offered.ID); op != nil {
+		op.Fail(op.Self)
+	}
 }

@@ -66,7 +66,7 @@ type Undo struct {
 	Adds    bool             // the register has got an entry
 	// Receipted is a tentative write whose rows the step has merged. Its receipt is kept after the step, unless the store refuses the rows.
 	Receipted *wire.Write
-	Decided   bool // the batch has a tentative write of this node, which a follower has stored
+	Decided   *wire.Write // the offer of this node's tentative write, which a follower has stored
 	// The step has evaluated a write that adds no data, or a write that does.
 	Frees, Grows bool
 	// The time of a step that begins a round of the register, applies or carries an entry, or settles the register; 0 for any other step.

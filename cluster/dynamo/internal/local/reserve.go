@@ -131,7 +131,7 @@ func (en *Env) MayUseReserve() bool {
 		return rs.takes(u.ReplyTo, u.Write)
 	case u.Moves:
 		return u.Repairs && rs.catchesUp()
-	case u.Decided, len(en.Out.Ready.Hints) > 0: // a write that this node has admitted before
+	case u.Decided != nil, len(en.Out.Ready.Hints) > 0: // a write that this node has admitted before
 		return true
 	}
 	return rs.neededByReads() // rows that an operation has gathered

@@ -29,6 +29,16 @@ func (tx *Transactions) EnqueueFenced(now timing.Time, r *request.Call, reads *o
 	tx.Enqueue(now, r, reads)
 }
 
+// AwaitBallot lets a flush wait for a new ballot, which ends the fences of other nodes.
+func (tx *Transactions) AwaitBallot(now timing.Time, op *inflight.Op) {
+	r := op.Req
+	tx.leader.end(now, nil)
+	tx.ops.Resume(op)
+	tx.ops.Detach(op)
+	reads := r.Reads()
+	tx.Enqueue(now, r, &reads)
+}
+
 // Fences reports whether this node's transactions run behind a fence. tx may be nil.
 func (tx *Transactions) Fences() bool { return tx != nil && tx.fences }
 
@@ -84,6 +94,14 @@ func (v *Voter) Follows(id object.NodeID) bool {
 	}
 	is := func(b wire.Ballot) bool { return b.Node == id || b == wire.Ballot{} }
 	return !v.IsLost() && is(v.acceptor.Promised()) && is(v.acceptor.Version().Ballot)
+}
+
+// OwnBallot returns this node's latest ballot, or the zero ballot if another node has had one since.
+func (v *Voter) OwnBallot() wire.Ballot {
+	if !v.Follows(v.en.Opts.ID) {
+		return wire.Ballot{}
+	}
+	return v.promised()
 }
 
 // Fenced reports whether the latest version has come with a fence.

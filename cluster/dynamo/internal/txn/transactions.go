@@ -53,11 +53,12 @@ type Transactions struct {
 type Dispatcher interface {
 	BeginAgain(timing.Time, *inflight.Op)
 	Drop(timing.Time, *inflight.Op, error)
+	Pass(timing.Time, *inflight.Op, object.NodeID)
 }
 
 // Permission is this node's right to run the writes of the partition.
 type Permission interface {
-	// Bypasses grows when another owner may have run writes without this node's permission, and lossCount when this node loses a permission.
+	// Bypasses grows when another owner may have run writes without this node's permission, and LossCount when this node loses a permission.
 	Bypasses() uint64
 	LossCount() uint64
 	// Defers reports whether other owners wait for this node's writes to end.

@@ -113,6 +113,22 @@ func (t *tries) resolve(now timing.Time, op *inflight.Op) (ended bool, err error
 	return true, nil
 }
 
+// nextSearcher returns the owner that should repeat the undecided search for a blind write, or 0. A cut link can hide the only follower
+// that has the write from its primary, but not from the other follower. A try moves only down the list, so it cannot go in a circle.
+func (t *tries) nextSearcher(op *inflight.Op) object.NodeID {
+	try := op.Req.Try()
+	s := t.searches[try.Origin]
+	if s.try != try || s.found || !op.Reads.Blind || op.Req.StaysHere() || s.answered == 1<<len(t.Place.IDs)-1 {
+		return 0
+	}
+	for i := t.Place.Self + 1; i < t.Place.Lead; i++ {
+		if s.answered.Has(i) {
+			return t.Place.IDs[i]
+		}
+	}
+	return 0
+}
+
 // open begins a search. An entry is dropped only when a majority has its receipts, so the entries and any majority cannot both miss a commit.
 func (t *tries) open(now timing.Time, try request.Try) *search {
 	if len(t.byID) >= maxSearches {

@@ -122,7 +122,7 @@ func (tx *Transactions) pass(now timing.Time) {
 			tx.ops.Succeed(op, 0)
 		case op.Phase != inflight.Queued, tx.isPaused(op) && !tx.blocksPermission(op), tx.mayBeAnswered(op):
 		case tx.mustAwaitPermission(): // Step has dismissed it
-		case op.Reads.Flush != 0: // it has waited only for the fence
+		case op.Reads.Flush != 0: // it has waited only for the ballot and the fence
 			tx.dispatcher.BeginAgain(now, op)
 		case !tx.tries.permits(op.Req):
 			tx.awaitSearch(now, op)
@@ -162,10 +162,13 @@ func (tx *Transactions) blocksPermission(op *inflight.Op) bool {
 // awaitSearch answers a try once the search for its receipt has ended without letting it run.
 func (tx *Transactions) awaitSearch(now timing.Time, op *inflight.Op) {
 	ended, err := tx.tries.resolve(now, op)
-	if ended {
+	switch next := tx.tries.nextSearcher(op); {
+	case ended && next != 0:
+		tx.dispatcher.Pass(now, op, next)
+	case ended:
 		tx.ops.Answer(op.Req, err, 0)
 		tx.ops.Detach(op)
-	} else if op.Req.Holder != 0 {
+	case op.Req.Holder != 0:
 		tx.Kick()
 	}
 }
