@@ -62,3 +62,19 @@ func TestLongCollectionIsDroppedUnread(t *testing.T) {
 		t.Errorf("%d rows were read, and %d rows or traces are left", h.cost, len(h.rows))
 	}
 }
+
+// A cluster may shrink to one node and grow again. The digests of the new replicas must then agree with those of that node.
+func TestStandaloneKeepsWindowsOfTombstones(t *testing.T) {
+	a, b := []byte{object.SubHashField, 'a'}, []byte{object.SubHashField, 'b'}
+	h := newTestHost(t, false, Options{})
+	h.write([]byte("value"), a, b)
+	h.write(nil, a)
+	if dead := h.load(new(Scratch)).Row.Dead; len(dead) != 1 {
+		t.Fatalf("after the deletion, the windows are %v", dead)
+	}
+	h.standalone = true
+	h.write([]byte("value"), a)
+	if dead := h.load(new(Scratch)).Row.Dead; len(dead) != 0 {
+		t.Errorf("the key has no tombstone, and the windows are %v", dead)
+	}
+}

@@ -47,6 +47,9 @@ func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	}
 	k.Database, k.KeepsSiblings = key.host.Database(key.ref.DB), key.keepsSiblings()
 	k.Forgotten, k.Window = key.host.Purged(key.ref.Name)
+	if k.Row.Dead == nil && key.host.Standalone() {
+		k.Window = 0 // only a key from the node's time in a cluster keeps its tombstones by windows
+	}
 	if !s.ReadOnly {
 		unsound := invariants.Enabled && !lacksPack(&k.Row) && !packIsSound(&k.Row, object.Stamp{})
 		s.loaded = append(s.loaded, loadedRow{

@@ -72,7 +72,7 @@ func (h *testHost) Put(w object.Write) {
 
 func (h *testHost) Purged([]byte) (object.HLC, uint8) {
 	if h.standalone {
-		return 0, 0
+		return 0, 17
 	}
 	return h.purged, 17
 }

@@ -36,7 +36,7 @@ func (h *rowHost) Count(c rows.Count) { h.Ready.Counts = append(h.Ready.Counts, 
 
 func (h *rowHost) Purged(name []byte) (object.HLC, uint8) {
 	if h.Alone {
-		return 0, 0
+		return 0, h.Opts.Limits.DeadWindow
 	}
 	return h.PurgedOf(name), h.Opts.Limits.DeadWindow
 }
