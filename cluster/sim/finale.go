@@ -260,7 +260,7 @@ func (f *finale) answered(rec *record) {
 
 // compare checks I2: after a read at ALL, which repairs, and with nothing under way, the replicas of a key hold the same bytes,
 // and no store holds a hint. Permitted differences are left out: local fields, and elements that a clear covers, which are
-// removed at different times.
+// removed at different times. Before the last round, so are elements that a passed expiry hides.
 func (f *finale) compare() {
 	w := f.w
 	for _, n := range w.nodes {
@@ -283,7 +283,7 @@ func (f *finale) compare() {
 			}
 		}
 		w.totals.Checks[checkEqual] += uint64(len(w.replicasOf(key)))
-		if !w.compareDigests(key) {
+		if !w.compareDigests(key) && (f.last.began || !w.equalAboveExpiry(key)) {
 			w.fail("I2 equal", key, "replicas differ at the end:\n%s", w.replicas(key))
 		}
 		for _, n := range w.nodes {
@@ -295,6 +295,25 @@ func (f *finale) compare() {
 			}
 		}
 	}
+}
+
+// equalAboveExpiry reports whether the replicas of a key differ only in elements that a passed expiry hides. A read of all elements
+// compares the summaries above that expiry, so only a round repairs such elements.
+func (w *world) equalAboveExpiry(key int) bool {
+	var first []byte
+	for i, n := range w.replicasOf(key) {
+		k := n.keyState(key)
+		shown := k
+		shown.Look(n.clock.Read())
+		k.Elements = slices.DeleteFunc(k.Elements, func(e object.ElementState) bool { return !shown.Clear.Before(e.Row.Stamp) })
+		rows, _ := n.canonicalOf(key, k)
+		if i == 0 {
+			first = rows
+		} else if !bytes.Equal(rows, first) {
+			return false
+		}
+	}
+	return true
 }
 
 // compareDigests reports whether all replicas of a key hold the same. Their digests must say so too.
