@@ -49,6 +49,7 @@ func (co *Coordinator) Send(now timing.Time, op *inflight.Op, m *wire.Write, ski
 		op.Replicate.Covered = 1<<op.Replicas - 1
 	}
 	op.Replicate.Deposits, op.Replicate.Spared = op.Replicate.Deposits[:0], 0
+	op.Replicate.Renewed = 0
 	client := m.Reason == wire.ReasonClient
 	verdict := quorum.Pending
 	for i := range op.Nodes {
@@ -160,6 +161,10 @@ func (co *Coordinator) ReceiveWriteReply(now timing.Time, from object.NodeID, m 
 	if i < 0 || i == op.Self {
 		return
 	}
+	if m.Status == wire.StatusExpired && mayRenew(op, i) {
+		co.renew(now, op, i)
+		return
+	}
 	if m.Status != wire.StatusEpoch {
 		co.Out.FinishWrite(op.ID, from)
 	}
@@ -193,6 +198,23 @@ func (co *Coordinator) ReceiveWriteReply(now timing.Time, from object.NodeID, m 
 	default:
 		co.missed(now, op, i)
 	}
+}
+
+// mayRenew reports whether a replica gets the rows again after it has refused them as outdated. A guard or a fence judges a write by its
+// sending time, so the time of such a write must not change.
+func mayRenew(op *inflight.Op, i int) bool {
+	m := op.Replicate.Sent
+	return op.Phase == inflight.Awaiting && i < op.Replicas && !m.Guarded && !m.Permitted && !op.Replicate.Renewed.Has(i)
+}
+
+// renew sends the rows with a later sending time, after a repair round has overtaken a slow message. That is safe: the round has waited for
+// all operations that could have older rows.
+func (co *Coordinator) renew(now timing.Time, op *inflight.Op, i int) {
+	m := *op.Replicate.Sent
+	co.ops.Extend(op, timing.WorkOfRows(m.Rows).Time())
+	m.Header = co.Out.Header(op.ID, op.Budget(now))
+	op.Replicate.Renewed |= 1 << i
+	co.Out.Send(op.IDs[i], &m)
 }
 
 // missed counts a node out that refused the rows or is not reachable any more, and sees to a hint.

@@ -126,6 +126,7 @@ type replicate struct {
 	Covered  NodeSet      // the replicas that have the rows, or for which a hint is kept
 	Spared   NodeSet      // the impaired replicas among them that were not sent the rows
 	SparedTo timing.Time  // when these are sent the rows, unless enough acks have come
+	Renewed  NodeSet      // the replicas that were sent the rows again, because a repair round had overtaken the first message
 	Deposits []Deposit
 	Expired  bool // the deadline has passed: only deposits are waited for
 
