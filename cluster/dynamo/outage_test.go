@@ -44,6 +44,23 @@ func TestCommitThatTheLeaderCannotStore(t *testing.T) {
 	s.do("a: INCR cold ONE", "a: GET cold ALL", "expect #4 3")
 }
 
+// No node keeps a hint for the leader, so the leader must ask for a round.
+func TestLeaderThatCannotStoreIsOutOfSync(t *testing.T) {
+	s := newOutageStage(t, "nodes=3 replicas=3")
+	s.do("a: INCR cold LINEAR", "hold accept", "a: INCR cold LINEAR")
+	s.outage(1)
+	s.do("release", "advance 11s")
+	s.outage(0)
+	leader := s.nodes[0].p
+	if len(leader.OutOfSync()) == 0 {
+		t.Error("the leader lacks a commit, and no node is out of sync")
+	}
+	s.do("round a", "expect cold=2 at a")
+	if nodes := leader.OutOfSync(); len(nodes) > 0 {
+		t.Errorf("after a round, %v are out of sync", nodes)
+	}
+}
+
 // An XADD at ONE must not replace the writer row of an entry that its node lacks. No group would find that entry.
 func TestStreamEntryThatTheLeaderCannotStore(t *testing.T) {
 	s := newOutageStage(t, "nodes=3 replicas=3 pack=0")

@@ -242,6 +242,9 @@ func (tx *Transactions) notStored(e *register.Proposal, err error) {
 	tx.Out.Event(local.Event{Kind: local.EventCorrupt, Ref: e.Keys[0], Err: err})
 	u := unstored{e, err}
 	tx.unstored = append(tx.unstored, u)
+	if !tx.Single {
+		tx.OutOfSync.Add(tx.Opts.ID) // the entry is dropped once the followers have its rows, and no node keeps a hint for the leader
+	}
 	tx.Disowned = tx.Host.Now() // the entry may have the next number of a total or an actor
 	tx.ops.ForEach(local.Work{Kind: local.WorkSwitch}, func(op *inflight.Op) bool { return op.Phase == inflight.Gathering && u.hasAny(op.Reads.Keys) })
 }
