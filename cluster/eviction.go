@@ -38,8 +38,8 @@ type evictionHost struct {
 	partitions partitionTable
 	counts     *keyspace.Counts
 	calls      runner
-	sweeper    *expiry.Sweeper     // is notified of a key that had expired already
-	evicted    func(object.KeyRef) // is called for any other key
+	sweeper    *expiry.Sweeper // is notified of a key that had expired already
+	evicted    func()          // is called for any other key
 }
 
 func newEvictionHost(n *Node) *evictionHost {
@@ -167,7 +167,7 @@ func (o *evictOp) Stored() {
 	case !o.existed:
 		e.sweeper.FieldsRemoved(o.victim.Key.Slot, key, o.order)
 	default:
-		e.evicted(key)
+		e.evicted()
 		e.sweeper.Report(Removal{Key: key, Cause: KeyEvicted, Order: o.order})
 	}
 }

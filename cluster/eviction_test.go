@@ -199,7 +199,7 @@ func evictorWith(t *testing.T, keys int, wrap func(evict.Node) evict.Node) (*evi
 	}
 	n := b.node
 	host := newEvictionHost(n)
-	host.evicted = func(object.KeyRef) {}
+	host.evicted = func() {}
 	e := evict.New(evict.Options{
 		Node: wrap(host), Counts: &n.counts, Rows: store, SlotsPerPartition: n.Ring().SlotsPerPartition(), Now: n.clock.Read, Logger: n.log,
 	})

@@ -12,10 +12,6 @@ import (
 // corrects the counts and notifies clients. It also purges the leftover rows that writes report.
 type Expirer = expiry.Expirer
 
-// ExpiryWatch is notified of expired keys and fields, by its methods KeyExpired and FieldsExpired. Only the key's primary notifies, when it
-// has stored the removal. The methods are called with a partition's mutex held and must not wait.
-type ExpiryWatch = expiry.Watch
-
 // Removal describes an expiry or an eviction, by its fields Key, Cause and Order. See Expirer.NotifyRemovals.
 type Removal = expiry.Removal
 

@@ -19,17 +19,21 @@ import (
 	"github.com/rondokv/rondo/internal/stdx/parallel"
 )
 
-// expiryLog is an ExpiryWatch that notes events as Redis names them.
+// expiryLog notes events as Redis names them.
 type expiryLog struct {
 	mu     sync.Mutex
 	events []string
 }
 
-func (l *expiryLog) KeyExpired(key object.KeyRef) { l.add("expired", key) }
-
-func (l *expiryLog) FieldsExpired(key object.KeyRef, last bool) {
-	if l.add("hexpired", key); last {
-		l.add("del", key)
+func (l *expiryLog) removed(r Removal) {
+	switch r.Cause {
+	case KeyExpired:
+		l.add("expired", r.Key)
+	case FieldsExpired:
+		l.add("hexpired", r.Key)
+	case LastFieldsExpired:
+		l.add("hexpired", r.Key)
+		l.add("del", r.Key)
 	}
 }
 
@@ -60,7 +64,7 @@ func TestOnlyExpiredKeysEnd(t *testing.T) {
 		b.set(0, "k", "v", time.Hour)
 		b.set(0, "for ever", "v", 0)
 		var log expiryLog
-		b.node.Expirer().Notify(&log)
+		b.node.Expirer().NotifyRemovals(log.removed)
 		look := func() {
 			t.Helper()
 			var rows [][]byte
@@ -105,7 +109,7 @@ func (c *testCluster) primaryOf(name string) *bench {
 func (c *testCluster) watchExpiry() *expiryLog {
 	log := new(expiryLog)
 	for _, n := range c.nodes {
-		n.Expirer().Notify(log)
+		n.Expirer().NotifyRemovals(log.removed)
 	}
 	return log
 }
@@ -348,7 +352,7 @@ func TestExpiryOnFullDisk(t *testing.T) {
 		b := start(t, newHeldStore(), nil, 0)
 		defer b.node.Close()
 		var log expiryLog
-		b.node.Expirer().Notify(&log)
+		b.node.Expirer().NotifyRemovals(log.removed)
 		b.set(0, "string", "v", 5*time.Second)
 		b.expiring("some", 10, 3)
 		b.expiring("all", 300, 300)

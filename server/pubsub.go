@@ -4,9 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/internal/oldmap"
@@ -149,20 +147,6 @@ func (s *Server) watchSlots() {
 // KeyEvents publishes the keyspace notifications that notify-keyspace-events selects. A node's server and its
 // ForwardedParser share one. The zero KeyEvents publishes nothing until it is passed to New.
 type KeyEvents struct{ shared push.Notifier }
-
-// FieldsExpired implements cluster.ExpiryWatch.
-func (e *KeyEvents) FieldsExpired(key object.KeyRef, last bool) {
-	cause := cluster.FieldsExpired
-	if last {
-		cause = cluster.LastFieldsExpired
-	}
-	e.notifier().Removed(cluster.Removal{Key: key, Cause: cause})
-}
-
-// KeyExpired implements cluster.ExpiryWatch.
-func (e *KeyEvents) KeyExpired(key object.KeyRef) {
-	e.notifier().Removed(cluster.Removal{Key: key, Cause: cluster.KeyExpired})
-}
 
 // SetFeed sets the classes of events that writes note for the change feed.
 func (e *KeyEvents) SetFeed(classes command.EventClass) { e.shared.SetFeed(classes) }

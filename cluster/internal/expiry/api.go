@@ -13,23 +13,10 @@ type Expirer struct {
 	levels *Levels
 	delays *Delays
 
-	watch    atomic.Pointer[Watch]
 	removals atomic.Pointer[func(Removal)]
 	count    atomic.Int64
 	lag      atomic.Int64 // a time.Duration
 }
-
-// Watch is notified of expired keys and fields. Only the key's primary notifies, when it has stored the removal. So each expiry is
-// reported once, whichever node is the primary by then. The methods are called with a partition's mutex held and must not wait.
-type Watch interface {
-	// KeyExpired reports that a key has expired.
-	KeyExpired(key object.KeyRef)
-	// FieldsExpired reports that one or more fields of a hash have expired. last says that the hash is gone with them.
-	FieldsExpired(key object.KeyRef, last bool)
-}
-
-// Notify sets who is notified of expired keys and fields.
-func (e *Expirer) Notify(w Watch) { e.watch.Store(&w) }
 
 // Removal describes a write by which a node has removed a key or some of its fields.
 type Removal struct {
@@ -49,7 +36,8 @@ const (
 	LastFieldsExpired // the hash is gone with them
 )
 
-// NotifyRemovals is like Notify, but fn also gets the evictions, and the order of each write.
+// NotifyRemovals sets the function that gets the expiries and evictions. Only a key's primary calls it, when it has stored the removal.
+// fn is called with a partition's mutex held, and must not wait.
 func (e *Expirer) NotifyRemovals(fn func(Removal)) { e.removals.Store(&fn) }
 
 // Count returns how many expired keys were removed since the start.

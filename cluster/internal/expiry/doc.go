@@ -3,7 +3,7 @@
 // A read never shows an expired key, whether or not it was removed: object.KeyState.Look compares the expiry with the clock. The removal,
 // called the sweep, frees the space, corrects the key counts and notifies clients.
 //
-//	a write ──> expiry index ──> Finder.Find ──> Sweeper.Remove ──> a write through the node ──> Watch
+//	a write ──> expiry index ──> Finder.Find ──> Sweeper.Remove ──> a write through the node ──> Removal
 //	            (package inventory)
 //
 //	file             subject

@@ -311,7 +311,7 @@ func (s *Sweeper) start(r *removals, rows [][]byte, continued bool) error {
 	return nil
 }
 
-// Op is the write that removes an expired key, or expired fields of one key. It is a dynamo.ExpiryOp that notifies the Watch.
+// Op is the write that removes an expired key, or expired fields of one key. It is a dynamo.ExpiryOp that reports its removal.
 type Op struct {
 	dynamo.ExpiryOp
 	sweeper *Sweeper
@@ -340,12 +340,9 @@ func (o *Op) Stored() {
 	}
 }
 
-// KeyRemoved counts an expired key whose removal is stored, and notifies the Watch.
+// KeyRemoved counts an expired key whose removal is stored, and reports it.
 func (s *Sweeper) KeyRemoved(key object.KeyRef, order object.WriteOrder) {
 	s.Expirer.count.Add(1)
-	if w := s.Expirer.watch.Load(); w != nil {
-		(*w).KeyExpired(key)
-	}
 	s.Report(Removal{Key: key, Cause: KeyExpired, Order: order})
 }
 
@@ -356,7 +353,7 @@ func (s *Sweeper) Report(r Removal) {
 	}
 }
 
-// FieldsRemoved notifies the Watch of the expired fields that the partition's current batch has removed from a key. A hash is gone as soon as a
+// FieldsRemoved reports the expired fields that the partition's current batch has removed from a key. A hash is gone as soon as a
 // batch finds none of its fields alive. Later batches only remove its remaining rows, and notify nobody. REQUIRES: the partition's mutex.
 func (s *Sweeper) FieldsRemoved(slot object.Slot, key object.KeyRef, order object.WriteOrder) {
 	core, _ := s.partitionOf(slot).Core()
@@ -367,9 +364,6 @@ func (s *Sweeper) FieldsRemoved(slot object.Slot, key object.KeyRef, order objec
 	cause := FieldsExpired
 	if !counts[0].After.Stored {
 		cause = LastFieldsExpired
-	}
-	if w := s.Expirer.watch.Load(); w != nil {
-		(*w).FieldsExpired(key, cause == LastFieldsExpired)
 	}
 	s.Report(Removal{Key: key, Cause: cause, Order: order})
 }
