@@ -201,10 +201,10 @@ func (f *finale) readAll() {
 
 // allDelivered is I17: before any read repairs them, all replicas hold what was written, perhaps by hints. It holds in runs in
 // which no node crashed (operations under way then leave no hints), refused rows for lack of room, was refused for its clock, or
-// dropped hints at a bound. A leader that cannot read its cold rows misses its own entry, and only repair brings that back.
+// dropped hints at a bound.
 func (f *finale) allDelivered() {
 	w := f.w
-	if w.crashed || w.totals.Refused+w.totals.Drifts+w.totals.effects[failedReads] > 0 {
+	if w.crashed || w.totals.Refused+w.totals.Drifts > 0 {
 		return
 	}
 	for _, n := range w.nodes {
