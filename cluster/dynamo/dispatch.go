@@ -134,7 +134,7 @@ func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSe
 		dp.ops.Refuse(r, pm.refusal)
 	case dp.forwarder.lacksKeys(r, reads):
 		dp.forwarder.refuseHere(now, r, object.ErrUnreachable)
-	case pm.MayGoAround():
+	case pm.MayGoAround() && (!pm.Defers() || pm.decided):
 		pm.ask(now)
 		dp.runFenced(now, r, reads)
 	default:

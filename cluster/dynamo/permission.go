@@ -147,7 +147,7 @@ func (pm *permission) awaitsSome() bool {
 // Writes wait for an overdue owner if the other owners are no majority.
 func (pm *permission) MayGoAround() bool {
 	answers := func(m missing) bool { return !m.unreachable && !pm.Overdue(m.node) }
-	if !pm.Lacks() || pm.Defers() || slices.ContainsFunc(pm.missing, answers) {
+	if !pm.Lacks() || slices.ContainsFunc(pm.missing, answers) {
 		return false
 	}
 	return !pm.awaitsSome() || pm.PromptMajority()
@@ -246,10 +246,10 @@ func (pm *permission) ask(now Time) {
 	}
 }
 
-// AskAgain repeats the questions that were given up, if one of their owners seems to be alive.
+// AskAgain repeats the questions that no write waits for, if one of their owners seems to be alive.
 func (pm *permission) AskAgain(now Time) {
 	due := pm.contest != nil && !pm.Asking() && now >= pm.again
-	if due && slices.ContainsFunc(pm.missing, func(m missing) bool { return m.unreachable && pm.Host.Alive(m.node) }) {
+	if due && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.Host.Alive(m.node) }) {
 		pm.askPermissions(now)
 	}
 }
@@ -385,7 +385,7 @@ func (pm *permission) awaitRest() {
 	switch {
 	case !pm.awaitsSome():
 		pm.stopAsking()
-	case pm.MayGoAround():
+	case pm.MayGoAround() && !pm.Defers():
 		pm.wakeWaiting()
 	}
 }

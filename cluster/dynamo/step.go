@@ -225,7 +225,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 func (p *Partition) Overdue(now Time, node object.NodeID) {
 	p.beginStep()
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkOverdue, Node: node}, nil)
-	if p.permission.MayGoAround() {
+	if p.permission.MayGoAround() && !p.permission.Defers() {
 		p.permission.wakeWaiting()
 	}
 	p.doWork(now)

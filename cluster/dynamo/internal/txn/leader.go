@@ -232,9 +232,12 @@ func (l *leader) receiveAccepted(now timing.Time, from object.NodeID, m *wire.Ac
 	case m.Status == wire.StatusUnable:
 		l.proposer.Holds(i, 0)
 	case m.Status == wire.StatusOK && l.holds(m.Promised):
+		fenced := l.proposer.Fenced(i)
 		l.proposer.Holds(i, m.Number)
 		if round := l.roundOf(m.ID); !l.proposer.Confirmed(round) {
 			l.proposer.AcceptedIn(i, round)
+			l.follower.Kick()
+		} else if l.proposer.Fenced(i) != fenced { // the votes that have ended the round may not count for the fence
 			l.follower.Kick()
 		}
 	}

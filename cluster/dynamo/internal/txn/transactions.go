@@ -70,7 +70,7 @@ type Permission interface {
 	LacksFrom(object.NodeID) bool
 	// MayGoAround reports whether writes should not wait for the missing permissions.
 	MayGoAround() bool
-	// AskAgain asks the owners that could not be reached for their permission, if that is due.
+	// AskAgain asks for the missing permissions that no write waits for, if that is due.
 	AskAgain(now timing.Time)
 }
 
