@@ -70,7 +70,7 @@ func TestCarriedEntryContinuesWithCalls(t *testing.T) {
 func TestSlotProposeIsDeclined(t *testing.T) {
 	for name, lines := range map[string][]string{
 		"the keys were free in between": {"d: t1 release", "d: t1 relock k"},
-		"another owner has written":     {"c suspects a", "c: SET k 5"},
+		"another owner has written":     {"sick a", "c: SET k 5"},
 		"a backup pauses":               {"pause a 4s"},
 		"the store refuses":             {"full a"},
 	} {
@@ -102,7 +102,7 @@ func TestPermissionWaitsForCarriedEntry(t *testing.T) {
 	s := newSteppedScene(t)
 	s.lock()
 	s.propose(wire.StepPrepare)
-	s.do("hold accept", "c suspects a")
+	s.do("hold accept", "sick a")
 	if write := s.start(s.c, "SET k 5"); write.done {
 		t.Errorf("the write has passed the entry: %s", write.result)
 	}

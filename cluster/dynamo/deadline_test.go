@@ -198,8 +198,8 @@ func TestWaitForBusyOwnerEnds(t *testing.T) {
 	}
 }
 
-// A node does not bypass a busy owner that has not yet answered its question for the permission to write.
-func TestBusyOwnerIsNotBypassed(t *testing.T) {
+// A node does not go around a busy owner that has not yet answered its question for the permission to write.
+func TestBusyOwnerIsAwaited(t *testing.T) {
 	c := newTrial(t, 3, 3, Limits{})
 	c.busy(2, c.now+5000*Millisecond)
 	c.node(1).p.StoodStill()

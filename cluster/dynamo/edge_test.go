@@ -123,7 +123,7 @@ func TestPopsAgainstATwin(t *testing.T) {
 	}
 }
 
-// a remembers that nothing lives before a certain field. b, which takes a for dead, writes one there. After that a pops it.
+// a remembers that nothing lives before a certain field. b, which takes a for dead, writes one there at ONE. After that a pops it.
 func TestPopHearsOfWhatIsBeforeItsEdge(t *testing.T) {
 	c := newTrial(t, 3, 3, Limits{PackBytes: 1})
 	a, b := c.node(1), c.node(2)
@@ -135,7 +135,8 @@ func TestPopHearsOfWhatIsBeforeItsEdge(t *testing.T) {
 		t.Fatalf("popped %q", got)
 	}
 	b.dead[a.id] = true
-	r := c.write(b, opField("h", "1", 10))
+	one := quorum.Choice{Level: quorum.One}
+	r := c.begin(b, opField("h", "1", 10), true, strict, one)
 	c.deliver(amid(2, 3))
 	for i := 0; !r.Finished && i < 2000; i++ {
 		c.forward(1)

@@ -172,6 +172,8 @@ func (m *mover7) finish(key string) {
 			m.maybe[key][int(number(f[2]))] = true
 		}
 		return
+	case p.result == "OVERLOADED" && slices.ContainsFunc(m.s.nodes, owesRowsAlone):
+		return
 	case wrote:
 		got = int(number(f[2]))
 	case p.result != "nil":
@@ -183,6 +185,9 @@ func (m *mover7) finish(key string) {
 	delete(m.maybe[key], got)
 	m.shown[key] = got
 }
+
+// owesRowsAlone reports whether a node is the only replica, and has yet to store the rows of an entry. It refuses operations until then.
+func owesRowsAlone(a *actor) bool { return a.p != nil && a.p.en.Single && a.p.voter.OwesRows() }
 
 // tell takes note of who has copied.
 func (m *mover7) tell() {

@@ -71,7 +71,7 @@ func TestSlotLockIsDeclined(t *testing.T) {
 	for name, lines := range map[string][]string{
 		"another transaction has the key": {"d: t2 lock k"},
 		"it has a hold already":           {"d: t1 lock j"},
-		"a blind write may be restamped":  {"hold ack", "a: SET k 2"},
+		"a blind write is undecided":      {"hold ack", "a: SET k 2"},
 		"another owner has written":       {"c suspects a", "c: INCR n"},
 		"a backup pauses":                 {"pause a 4s"},
 		"the primary has no ballot":       {"crash a", "restart a"},
@@ -108,11 +108,6 @@ func TestSlotCompare(t *testing.T) {
 	compare := wire.SlotStep{Kind: wire.SlotCompare, Digests: s.lock().Digests}
 	if !s.ask(s.b, compare).Done || s.ask(s.c, compare).Done {
 		t.Error("only b has the lent row")
-	}
-	// a does not know yet that b may have run writes, and only a Read would tell it.
-	s.do("cut a-b", "b suspects a", "unasked", "b: INCR n")
-	if s.ask(s.b, compare).Done {
-		t.Error("b vouches for a primary that it has bypassed")
 	}
 }
 

@@ -8,10 +8,11 @@ import (
 )
 
 // linked returns what leaves of what a step sends: in these tests there is no link to a node that is taken for dead, and so nobody waits for
-// its permission. With unasked no node can be asked: two nodes that take themselves for the primary both go on.
+// its permission. With unasked, the first two nodes cannot ask each other either, so both can run writes behind a fence.
 func linked(host Host, p *Partition, r *Ready, unasked bool) (messages []Envelope) {
 	for _, e := range r.Messages {
-		if e.Message.Kind() == wire.KindAsk && (unasked || !host.Alive(e.To)) {
+		rivals := unasked && p.en.Opts.ID <= 2 && e.To <= 2
+		if e.Message.Kind() == wire.KindAsk && (rivals || !host.Alive(e.To)) {
 			p.Unasked(e.To)
 			continue
 		}

@@ -12,11 +12,14 @@ func TestRefusedEverywhere(t *testing.T) {
 		"a blind write at the primary": `
 			full a
 			a: SET k 1 ALL
-			expect #1 ERROR
-			expect k=nil at a b c
-			a: SET k 1
+			expect #1 TIMEOUT
+			expect k=nil at a
+			a: SET k 2
 			expect #2 OK
-			expect k=1 at b c`,
+			expect k=2 at b c
+			a: SET k 3 ONE
+			expect #3 OK
+			expect k=3 at b c`,
 		"a write that gathered": `
 			a: SET k 1
 			full a
@@ -35,16 +38,16 @@ func TestRefusedEverywhere(t *testing.T) {
 			expect #2 OK ; 1`,
 		"a write that a peer forwarded": `
 			full a
-			e: SET k 1 ALL
+			e: INCR k ALL
 			expect #1 ERROR
 			expect k=nil at a b c
-			e: SET k 1
-			expect #2 OK
+			e: INCR k
+			expect #2 1
 			expect k=1 at b c`,
 		"a majority, of which nobody knows": `
 			full a
 			full b
-			a: SET k 1
+			a: INCR k
 			expect #1 ERROR the disk is full
 			e: INCR k
 			expect #2 ERROR the disk is full
@@ -55,9 +58,12 @@ func TestRefusedEverywhere(t *testing.T) {
 		"a primary that the other replicas need": `
 			full a
 			down c
-			e: SET k 1
+			e: INCR k
 			expect #1 ERROR the disk is full
-			expect k=nil at a b`,
+			expect k=nil at a b
+			e: SET k 1
+			expect #2 TIMEOUT
+			expect k=nil at a`,
 		"a ballot for a read": `
 			full a
 			a: GET k LINEAR
@@ -110,11 +116,14 @@ func TestRefusedEverywhere(t *testing.T) {
 			advance 10s`,
 		"a store that has failed": `
 			failed a
-			e: SET k 1
+			e: SET k 1 ONE
 			expect #1 TIMEOUT
-			a: SET k 2
+			a: SET k 2 ONE
 			expect #2 ERROR
-			expect k=nil at a b c`,
+			expect k=nil at a b c
+			e: SET k 3
+			expect #3 OK
+			expect k=3 at b c`,
 		"a read that would store what it shows": `
 			cut a->c
 			cut a->d
@@ -138,16 +147,6 @@ func TestRefusedEverywhere(t *testing.T) {
 			full b
 			full c
 			a: GET k
-			expect #2 TIMEOUT`,
-		"a second stamping": `
-			clock a +3s
-			cut a-b
-			a: SET x 1
-			down a
-			hold hidden
-			b: SET x 2
-			full b
-			release
 			expect #2 TIMEOUT`,
 		"a fallback that should keep a hint": `
 			down c

@@ -91,7 +91,7 @@ func TestRefusedKeepsOthersAcks(t *testing.T) {
 	a, b := c.node(1), c.node(2)
 	a.lazy = true
 	b.dead[1] = true
-	other := c.write(b, opSet("other", "v"))
+	other := c.begin(b, opSet("other", "v"), true, strict, quorum.Choice{Level: quorum.One})
 	b.dead[1] = false
 	c.lose(between(2, 3))
 	sent := request.CallOf(other).Exec.View.Keys[0]

@@ -410,10 +410,20 @@ func (s *stage) post(v *visit, messages []Envelope) {
 	}
 }
 
+// maxLetters is more messages than any story sends while no time passes.
+const maxLetters = 20_000
+
 // deliverAll delivers until nothing is on its way.
 func (s *stage) deliverAll() {
-	for len(s.queue) > 0 {
+	for n := 0; len(s.queue) > 0; n++ {
 		l := s.queue[0]
+		if n > maxLetters {
+			s.quiet = false
+		}
+		if n > maxLetters+20 {
+			printed := s.out.String()
+			panic("messages go in a circle:\n" + printed[max(len(printed)-2000, 0):])
+		}
 		s.queue = s.queue[1:]
 		s.deliver(l)
 	}

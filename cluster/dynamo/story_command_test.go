@@ -52,7 +52,7 @@ import (
 //	bad b, good b               b cannot read its rows, or can again
 //	round a [spread]            a conducts a round to its end, or until a stage begins: see story_round_test.go
 //	epoch b 2                   b switches to a later epoch with the same lists
-//	unasked                     no node can be asked for permission: each that takes itself for the primary runs writes
+//	unasked                     a and b cannot ask each other for permission: each that takes itself for the primary sets a fence
 //	quiet, loud                 steps are not told, or are
 //	rows k, hints, stats b      what is stored; what b counted
 //	expect #1 TEXT              the answer begins so; "pending" for none

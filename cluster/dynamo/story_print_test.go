@@ -85,9 +85,6 @@ func describe(s *stage, m wire.Message) string {
 	case *wire.Fetched:
 		return ifOK("page", m.Status)
 	case *wire.Ask:
-		if m.Body[0]&permissionBypassed != 0 {
-			return "bypassed"
-		}
 		return "ask-permission"
 	case *wire.Answer:
 		if m.Status == wire.StatusOK && m.Body[0] == permissionRefused {

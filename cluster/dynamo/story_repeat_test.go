@@ -15,8 +15,8 @@ func (op *storyOp) atomic(plainTransactions bool) bool {
 	has := func(verbs ...string) bool {
 		return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains(verbs, v[0]) })
 	}
-	overwrites := len(op.verbs) == 0 || len(op.verbs) == 1 && has("SET", "SETEX", "DEL", "EXPIRE", "PERSIST", "HSET", "HFILL", "HDEL", "ZADD", "FLUSH")
-	return op.write && !overwrites && (!plainTransactions || has("POP", "LPOP", "ZPOPMIN"))
+	plain := len(op.verbs) == 0 || len(op.verbs) == 1 && (op.reads.Blind || has("FLUSH"))
+	return op.write && !plain && (!plainTransactions || has("POP", "LPOP", "ZPOPMIN"))
 }
 
 // WantsReceipt implements Recoverable.

@@ -137,7 +137,7 @@ func difference(want, got string) string {
 // settle heals everything, lets all keys be read at ALL, and checks that the replicas are equal, no hints are left and
 // nothing is under way: however a story goes, it must be able to end so.
 func (s *stage) settle() error {
-	s.holds = nil
+	s.holds, s.unasked = nil, false
 	commands := []string{"quiet"}
 	restarted := map[*actor]int{}
 	for _, a := range s.nodes {

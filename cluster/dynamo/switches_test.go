@@ -17,12 +17,10 @@ import (
 // TestSwitchesEndNothing has operations under way at every point of a planned change: all nodes live, no message is lost, and each
 // node goes from epoch to epoch at any moment that the barriers allow. However messages, syncs, copies and switches come in
 // between, every operation is answered as if the ring had stood still: no TIMEOUT, no UNAVAILABLE, no error, and every INCR counts
-// once. But where the primary moves there may be two for a moment: a blind write that one of them shadows from the other ends as
-// TIMEOUT when nobody can tell whether it was seen.
+// once.
 //
-// Three seeds in four, which are quicker, run with plain-transactions. In the others a switch may end the ballot of an INCR, which is then
-// repeated, as the driver does. Only a single new replica cannot answer such a repeat. A SET ends as TIMEOUT too
-// if a replica has missed an entry since it was sent.
+// Three seeds in four, which are quicker, run only plain writes, with plain-transactions. In the others a switch may end the ballot of an INCR
+// or a SET, which is then repeated, as the driver does. Only a single new replica cannot answer such a repeat.
 func TestSwitchesEndNothing(t *testing.T) {
 	moves := []struct{ name, from, to string }{
 		{"join", "abc", "abd"},
@@ -40,16 +38,16 @@ func TestSwitchesEndNothing(t *testing.T) {
 	seeds := testseed.Size(150, 3)
 	for _, m := range moves {
 		t.Run(m.name, func(t *testing.T) {
-			ended, unclear := 0, 0
+			ended := 0
 			for seed := range testseed.Range(seeds) {
 				w := newSwitches(t, m.from, m.to, seed)
 				w.play()
-				ended, unclear = ended+len(w.s.requests), unclear+w.unclear
+				ended += len(w.s.requests)
 				if t.Failed() {
 					return
 				}
 			}
-			t.Logf("%d operations, %d hidden by another primary's", ended, unclear)
+			t.Logf("%d operations", ended)
 		})
 	}
 }
@@ -68,8 +66,6 @@ type switches struct {
 	unknown  map[string]int // of incs, those that may not have run
 	begun    int
 	epochs   int // of the plan that are left
-	unclear  int // operations of which nobody can say whether another primary's hid them rightly
-	hidden   int // answers of replicas that say so of what they were sent
 }
 
 const switchNodes = 7
@@ -151,26 +147,21 @@ func (w *switches) play() {
 // check looks at the answers that there are and returns how many operations have none.
 func (w *switches) check() (open int) {
 	w.t.Helper()
-	w.unclear, w.unknown = 0, map[string]int{}
+	w.unknown = map[string]int{}
 	for _, p := range w.s.requests {
 		switch {
 		case !p.done:
 			open++
 		case w.repeated[p]:
-		case !w.s.plain && strings.HasPrefix(p.text, "INCR ") && strings.HasPrefix(p.result, "TIMEOUT "):
+		case !w.s.plain && p.op.write && strings.HasPrefix(p.result, "TIMEOUT "):
 			w.repeated[p] = true
 			w.run(fmt.Sprintf("resend #%d", p.number))
 			open++
 		case len(w.to) == 1 && p.result == "ERROR "+request.ErrUnanswerable.Error():
 			w.unknown[strings.TrimPrefix(p.text, "INCR ")]++
-		case (w.from[0] != w.to[0] || !w.s.plain) && strings.HasPrefix(p.text, "SET ") && strings.HasPrefix(p.result, "TIMEOUT "):
-			w.unclear++
 		case strings.Contains(p.result, " "):
 			w.fail("#%d %s at %s: %s", p.number, p.text, p.at.name, p.result)
 		}
-	}
-	if w.unclear > w.hidden {
-		w.fail("%d operations ended as TIMEOUT, replicas said %d times that one is hidden", w.unclear, w.hidden)
 	}
 	return open
 }
@@ -226,6 +217,9 @@ func (w *switches) begin() {
 		w.incs["n"+key]++
 	case 1, 2:
 		text = fmt.Sprintf("SET r%s %d", key, w.begun)
+		if w.s.plain {
+			text = fmt.Sprintf("HSET r%s f %d", key, w.begun)
+		}
 	}
 	if _, err := w.s.begin(w.s.nodes[w.r.IntN(switchNodes)], text+" within=60s"); err != nil {
 		w.fail("%v", err)
@@ -241,9 +235,6 @@ func (w *switches) deliver(i int) {
 	if wire.IsRequest(l.m) && ring.Epoch(l.m.Head().Epoch) > w.s.epochs[l.to].Epoch() {
 		w.parked[l.to] = append(w.parked[l.to], l)
 		return
-	}
-	if reply, ok := l.m.(*wire.WriteReply); ok && (reply.Status == wire.StatusShadowed || reply.Status == wire.StatusLocked) {
-		w.hidden++
 	}
 	w.s.deliver(l)
 	w.check()

@@ -24,7 +24,6 @@ type trial struct {
 	nodes    []*party
 	mail     []parcel
 	operands map[string]func() *trialOp
-	unasked  bool // see linked
 }
 
 type parcel struct {
@@ -165,7 +164,7 @@ func (n *party) drain() {
 			n.rows[string(w.Key)] = slices.Clone(w.Row)
 		}
 	}
-	for _, e := range linked(n, n.p, r, n.c.unasked) {
+	for _, e := range linked(n, n.p, r, false) {
 		n.c.mail = append(n.c.mail, parcel{n.id, e.To, e.Message})
 	}
 	n.answers = append(n.answers, r.Done...)
