@@ -130,6 +130,32 @@ func TestAuditDoesNotReportFlushedTotals(t *testing.T) {
 	}
 }
 
+// A flush leaves the context of siblings. Only c has not purged that context yet, and after a second flush the audit copies it.
+func TestAuditDoesNotReportFlushedSiblings(t *testing.T) {
+	s := newAuditStage(t)
+	s.do("a: PUT kept 1", "advance 1s")
+	var unpurged []object.Write
+	lo, hi := s.c.p.en.Place.Bounds()
+	err := s.c.store.Scan(lo, hi, func(key, row []byte) bool {
+		if bytes.Contains(key, []byte("kept")) {
+			unpurged = append(unpurged, object.Write{Key: bytes.Clone(key), Row: bytes.Clone(row)})
+		}
+		return true
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.do("a: FLUSH", "advance 300s", "round a")
+	if _, err := s.c.store.Apply(unpurged); err != nil || s.c.store.Sync() != nil {
+		t.Fatal(err)
+	}
+	s.do("a: FLUSH")
+	s.audit()
+	if got := s.a.p.Audit.Status(); got.Repaired != 1 || got.Lost != 0 {
+		t.Errorf("a reports %+v, want one repaired key and no lost key", got)
+	}
+}
+
 // TestAuditFindsPackedField: c lacks a field that is packed in its key's row, and no hint or journal names that field.
 func TestAuditFindsPackedField(t *testing.T) {
 	j := newJournalStage(t, "")

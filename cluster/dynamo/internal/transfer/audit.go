@@ -114,7 +114,7 @@ func (c *auditCopy) count(en *local.Env, rows []wire.KeyedRow) {
 // mayBeMissing reports whether a sound owner may lack a row. It has all writes up to the agreed mark, but it purges dead rows and cache
 // keys in its own time.
 func mayBeMissing(r *wire.Row, en *local.Env) bool {
-	var k object.KeyState
+	k := object.KeyState{Database: en.Tombstones.Of(r.Ref.DB)}
 	switch {
 	case r.Database, en.Opts.Lifetime != nil && en.Opts.Lifetime(r.Ref.Name) != 0:
 		return true
