@@ -68,15 +68,16 @@ func (w *world) handedOverRow(n *node, rk *object.RowKey, row []byte) {
 			}
 		}
 	}
-	if owned && !w.keys[key].purgedFromCache(rk, row) {
+	if owned && !w.keys[key].purged(rk, row) {
 		w.fail("I20 cleared", key, "node %d is no owner and deletes what no owner has: %s\n%s", n.index, describeRow(len(rk.Sub) > 0, row), w.replicas(key))
 	}
 }
 
-// purgedFromCache reports whether an owner has had all of a cache key's row, and has purged it by the clock. No purge watermark shows that.
-func (k *keyHistory) purgedFromCache(rk *object.RowKey, row []byte) bool {
+// purged reports whether an owner has had all of a key row, and has purged it. The present owners' watermarks may not show that:
+// cache keys are purged by the clock, and an owner that has skipped its load has no watermark until its first round.
+func (k *keyHistory) purged(rk *object.RowKey, row []byte) bool {
 	var r object.KeyRow
-	if cacheLifetime(rk.Ref.Name) == 0 || len(rk.Sub) > 0 || r.DecodeRow(row) != nil {
+	if len(rk.Sub) > 0 || r.DecodeRow(row) != nil {
 		return false
 	}
 	r.StripLocal()
