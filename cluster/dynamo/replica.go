@@ -205,7 +205,8 @@ func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
 // judge stores a tentative write, unless a transaction may have missed it or may replace it.
 func (rp *replica) judge(from object.NodeID, m *wire.Write, reply *wire.WriteReply) error {
 	reads := rp.RowRefs(m.Rows)
-	if rp.voter.Follows(from) && !rp.Receipts.Searched(m.Born) && !rp.voter.Hides(from, &m.Header, reads.Keys) {
+	follows := rp.voter.Follows(from) && !rp.voter.Interrupted(&m.Header)
+	if follows && !rp.Receipts.Searched(m.Born) && !rp.voter.Hides(from, &m.Header, reads.Keys) {
 		_, err := rp.MergeKeys(&rp.Local, m.Slot, &reads, m, nil)
 		rp.Local.Release()
 		if err == nil {

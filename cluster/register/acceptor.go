@@ -22,6 +22,7 @@ type Acceptor struct {
 	open  openSet
 	floor object.HLC // see Missed
 	since object.HLC // see KnownTo
+	moved object.HLC // see MovedAt
 
 	fenced bool // see Fenced
 }
@@ -162,6 +163,9 @@ func (a *Acceptor) replace(b *Buffer, v wire.RegisterVersion, entries []*wire.En
 	if v.Ballot != a.version.Ballot {
 		a.since = sent
 	}
+	if former := a.version.Ballot.Node; former != 0 && former != v.Ballot.Node {
+		a.moved = sent
+	}
 	a.version, a.entries, a.states, a.spare = v, entries, states, a.states
 	if c.Writes == nil {
 		c.Writes = b.head[:0]
@@ -221,6 +225,10 @@ func (a *Acceptor) Locks(k object.KeyRef) []*wire.Entry { return a.open.with(k) 
 func (a *Acceptor) KnownTo(from object.NodeID, h *wire.Header) bool {
 	return a.version.Ballot.Node == from && a.version.Ballot.Inc == h.Asker && h.HLC > a.since
 }
+
+// MovedAt returns a reading of the leader's clock from after it took over from another node, or 0. That node may have committed and dropped
+// entries that this acceptor has never seen.
+func (a *Acceptor) MovedAt() object.HLC { return a.moved }
 
 // MissUpTo makes Missed true for the requests up to a time. It is for an acceptor that does not know its own past.
 func (a *Acceptor) MissUpTo(sent object.HLC) { a.floor = max(a.floor, sent) }

@@ -96,6 +96,11 @@ func (v *Voter) Follows(id object.NodeID) bool {
 	return !v.IsLost() && is(v.acceptor.Promised()) && is(v.acceptor.Version().Ballot)
 }
 
+// Interrupted reports whether another node may have led since a tentative write was offered, although its primary leads again.
+func (v *Voter) Interrupted(h *wire.Header) bool {
+	return v.acceptor != nil && h.HLC <= v.acceptor.MovedAt()
+}
+
 // OwnBallot returns this node's latest ballot, or the zero ballot if another node has had one since.
 func (v *Voter) OwnBallot() wire.Ballot {
 	if !v.Follows(v.en.Opts.ID) {

@@ -556,10 +556,10 @@ func (r *reminder) due(idle bool) timing.Time {
 	return r.at
 }
 
-// Idle reports whether the register locks no key. Hides is then true only for requests that were sent up to floor.
+// Idle reports whether the register locks no key. Hides and Interrupted are then true only for requests that were sent up to floor.
 func (v *Voter) Idle() (floor object.HLC, idle bool) {
 	if v.acceptor == nil {
 		return 0, !v.IsLost()
 	}
-	return v.acceptor.Floor(), !v.IsLost() && !v.acceptor.LocksAny()
+	return max(v.acceptor.Floor(), v.acceptor.MovedAt()), !v.IsLost() && !v.acceptor.LocksAny()
 }
