@@ -103,7 +103,8 @@ func TestPermissionWaitsForCarriedEntry(t *testing.T) {
 	s.lock()
 	s.propose(wire.StepPrepare)
 	s.do("hold accept", "sick a")
-	if write := s.start(s.c, "SET k 5"); write.done {
+	s.plain = true
+	if write := s.start(s.c, "APPEND k 5"); write.done {
 		t.Errorf("the write has passed the entry: %s", write.result)
 	}
 	s.do("release", "expect entries 1 at a b c")

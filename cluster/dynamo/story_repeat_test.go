@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/internal/route"
 )
 
 // atomic returns Request.Atomic as the server sets it: see package route.
@@ -15,8 +16,9 @@ func (op *storyOp) atomic(plainTransactions bool) bool {
 	has := func(verbs ...string) bool {
 		return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains(verbs, v[0]) })
 	}
-	plain := len(op.verbs) == 0 || len(op.verbs) == 1 && (op.reads.Blind || has("FLUSH"))
-	return op.write && !plain && (!plainTransactions || has("POP", "LPOP", "ZPOPMIN"))
+	flush := len(op.verbs) == 1 && has("FLUSH")
+	facts := route.Operation{Write: op.write, Compound: len(op.verbs) > 1, Dependent: !op.reads.Blind && !flush, Pops: has("POP", "LPOP", "ZPOPMIN")}
+	return route.Choose(facts, route.Cluster{Replicas: 3, PlainTransactions: plainTransactions}).Atomic
 }
 
 // WantsReceipt implements Recoverable.
