@@ -39,7 +39,7 @@ func (fw *forwarder) forwardTo(now Time, op *inflight.Op, to object.NodeID) {
 	op.Forward.NoteNode(to, fw.Place.Ring)
 	m := &wire.Forward{Header: fw.Out.Header(op.ID, op.Budget(now))}
 	describeRequest(m, r)
-	m.Relay = m.Register && fw.asksRelay(r, to)
+	m.Relay = fw.asksRelay(r, to)
 	if r.Write {
 		limitAt := now + setLimit(r, m, fw.Env)
 		op.Forward.NoteWrite(m, now, limitAt)
@@ -292,11 +292,11 @@ func (fw *forwarder) hadShortLimit(op *inflight.Op) bool {
 	return fw.Opts.Forwards != nil && f.Origin.Node != 0 && !f.Repeatable && !op.Req.InRegister() && f.LimitAt-f.SentAt <= shortLimit
 }
 
-// relays sends a transaction around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
+// relays sends a transaction or a flush around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
 func (fw *forwarder) relays(now Time, r *request.Call, first int) bool {
 	tx := &fw.txns
 	switch {
-	case !r.InRegister() || first < 0:
+	case !r.AtLeader() || first < 0:
 		return false
 	case first == fw.Place.Self:
 		if !tx.TakesDetour() || !r.MayRelay() || r.From.Node == tx.DetourVia() {

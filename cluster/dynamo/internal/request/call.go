@@ -28,6 +28,7 @@ type TryState struct {
 	Joint        bool        // it runs in all partitions that it needs at once
 	StandsIn     bool        // the primary cannot reach the rows, so the request does not return there when it begins again
 	Displaced    bool        // another node has taken the ballot while the request was in this node's lock queue
+	flush        bool        // set with the route
 	ByElements   bool        // it does not gather by summaries
 	ByWitness    bool        // the sum of a key's elements has left its type open
 	Weak         weakWait
@@ -127,7 +128,7 @@ func (r *Call) EnsureRoute(c route.Cluster, reads *object.ReadSet) {
 	if op.Write {
 		op.Level = r.WriteLevel
 	}
-	r.Taken = route.Choose(op, c)
+	r.Taken, r.flush = route.Choose(op, c), op.Flush
 }
 
 // Reroute changes the path of a request that has stored nothing. The caller begins the request again.
@@ -150,6 +151,9 @@ func (r *Call) Linear() bool {
 // AtPrimary reports whether a request has to run at the primary.
 func (r *Call) AtPrimary() bool { return r.Write || r.InRegister() }
 
+// AtLeader reports whether a request may need a ballot, and so should go to the node that has one.
+func (r *Call) AtLeader() bool { return r.InRegister() || r.flush }
+
 // TakesFallbacks reports whether a write may be answered when only fallbacks have it.
 func TakesFallbacks(r *Call) bool {
 	return (r.WriteLevel.Sloppy || r.WriteLevel.Level == quorum.Any) && !r.InRegister()
@@ -164,7 +168,7 @@ func (r *Call) StaysHere() bool {
 // MayRelay reports whether a request may take one more hop. The leader finds the datacenter of a local level from the last sender.
 func (r *Call) MayRelay() bool {
 	local := r.WriteLevel.Level == quorum.LocalQuorum || r.WriteLevel.Level == quorum.LocalOne
-	return r.InRegister() && !local && (r.From.Node == 0 || r.From.Relay || r.DivertedHere() || r.Displaced) && NeedsOf(r.Op).Forward != nil
+	return r.AtLeader() && !local && (r.From.Node == 0 || r.From.Relay || r.DivertedHere() || r.Displaced) && NeedsOf(r.Op).Forward != nil
 }
 
 // MayWait reports whether a request waits for busy nodes. A batch does if its members do, since their nodes get the busy notices too.
