@@ -382,6 +382,6 @@ func (p *plan) isStrict(rec *record) bool { return p.keys[rec.commands[0].key].c
 func (r *record) byDefault() bool {
 	level := r.levels[b2u(r.write)]
 	strong := level == atQuorum || level == atLinear || level == quorum.Choice{Level: quorum.All}
-	overwrites := len(r.commands) == 1 && !r.script && !r.commands[0].verb.dependent()
+	overwrites := len(r.commands) == 1 && !r.script && !r.commands[0].verb.dependent() || r.commands[0].verb == verbFlush
 	return strong && (r.transacts || overwrites || !r.write || level == atLinear)
 }
