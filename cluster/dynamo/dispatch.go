@@ -271,7 +271,7 @@ func (dp *dispatcher) workOn(now Time, op *inflight.Op, w local.Work) {
 	case w.Kind == local.WorkSwitch:
 		dp.coord.Switch(now, op)
 	case w.Kind == local.WorkPermission:
-		dp.permission.decided = true
+		dp.permission.contested().decided = true
 		dp.BeginAgain(now, op)
 		dp.permission.decided = false
 	case w.Kind == local.WorkOverdue:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -73,7 +74,7 @@ func tellWith(text string, fast *storyFast) (told string, err error) {
 	line := 0
 	defer func() {
 		if r := recover(); r != nil {
-			told, err = out.String()+printed(s), fmt.Errorf("line %d: panic: %v", line, r)
+			told, err = out.String()+printed(s), fmt.Errorf("line %d: panic: %v\n%s", line, r, debug.Stack())
 		}
 	}()
 	for l := range strings.Lines(text) {
