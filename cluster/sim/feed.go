@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -159,7 +160,16 @@ func (h feedHost) Settings() *feed.Settings { return &h.task.node.w.plan.feed.se
 func (h feedHost) Pause(error) bool         { return h.task.Sleep(retryPause) }
 func (h feedHost) Now() object.HLC          { return h.task.Now() }
 
+// Run starts no more requests at once than a partition admits. A real node admits many windows of the sink's reads, but a plan may admit
+// fewer operations than one record has keys. That record would never be confirmed.
 func (h feedHost) Run(requests []*dynamo.Request) {
+	window := cmp.Or(h.task.node.w.plan.limits.InFlight, math.MaxInt)
+	for some := range slices.Chunk(requests, window) {
+		h.runAtOnce(some)
+	}
+}
+
+func (h feedHost) runAtOnce(requests []*dynamo.Request) {
 	t, w := h.task, h.task.node.w
 	calls := make([]*call, len(requests))
 	for i, r := range requests {
