@@ -19,7 +19,7 @@ import (
 //	deliver  all members      no hints are kept for the partition; rows in messages from before are refused
 //	gather   the primary      has copied the rows that the other owners' journals name
 //	spread   the other owners have copied the rows that the primary's journal names
-//	settle   all members      as above
+//	settle   all members      as above, twice: an entry that leaves the registers hands its rows to a new operation of the leader
 //	deliver  all members      as above
 //	agree    all members      remember the mark; rows in messages from before are refused
 //	purge    the owners       what is dead up to the mark counts as absent, and goes; so do the compared entries
@@ -115,6 +115,7 @@ type round struct {
 	again    timing.Time     // when it is asked for again
 	until    timing.Time     // when the round is given up
 
+	resettled bool       // stageSettleAgain has ended once
 	unaudited bool       // an owner was unaudited at some stage
 	audited   bool       // an audit has ended since the round began, so unaudited may be out of date
 	seal      object.HLC // when gather began, if the round purges. The purge stage deletes the entries of earlier periods
@@ -238,6 +239,9 @@ func (cd *Conductor) next(now timing.Time) {
 		cd.enter(now, stageGather)
 	case r.stage == stageSpread && !r.purges:
 		cd.enter(now, stageEnd)
+	case r.stage == stageSettleAgain && !r.resettled: // the leader may have answered before it began to spread an old entry
+		r.resettled = true
+		cd.enter(now, stageSettleAgain)
 	default:
 		cd.enter(now, r.stage+1)
 	}
