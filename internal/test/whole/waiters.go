@@ -2,6 +2,7 @@ package whole
 
 import (
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/rondokv/rondo/internal/test/ledger"
@@ -11,7 +12,7 @@ const (
 	sleepers = 3
 	// wakeLimit is how long a worker may go on waiting beside a job in a healthy cluster. A node refreshes its waiters once a second.
 	wakeLimit = 3 * time.Second
-	// blockTime is long enough for a pop to block in a healthy cluster, or for its job to be given back.
+	// blockTime is usually long enough for a pop to block, and always for its job to be given back.
 	blockTime = 150 * time.Millisecond
 )
 
@@ -19,7 +20,7 @@ const (
 // to a worker that has closed its connection. It needs Load.Calm.
 func Waiters(l *Load) {
 	start := func(name string, pause time.Duration, step func(*waiter, *Client) ledger.Outcome) {
-		w := &waiter{load: l, worker: l.NewClient(name+"'s worker", l.nodes...)}
+		w := &waiter{load: l, worker: l.NewClient(name+"'s worker", l.nodes...), observer: l.NewClient(name + "'s observer")}
 		w.worker.ReplyLimit = 0
 		lists := 0
 		l.Repeat(name, pause, func(producer *Client) ledger.Outcome {
@@ -36,9 +37,10 @@ func Waiters(l *Load) {
 
 // waiter is a worker that pops once in each step of its producer.
 type waiter struct {
-	load   *Load
-	worker *Client
-	key    string
+	load     *Load
+	worker   *Client
+	observer *Client // asks the worker's node
+	key      string
 
 	popped   chan struct{} // closed when the pop has returned
 	gotJob   bool
@@ -102,6 +104,24 @@ func (w *waiter) sleep(producer *Client) ledger.Outcome {
 	return outcome
 }
 
+// blocks waits until the worker's node lists it as blocked. A pop that finds a job at its first look gives nothing back, and that look
+// can be slow just after a fault.
+func (w *waiter) blocks(began time.Time) bool {
+	w.observer.nodes = []*Machine{w.worker.Node()}
+	defer w.observer.Close()
+	blocked := regexp.MustCompile(" addr=" + regexp.QuoteMeta(w.worker.socket.LocalAddr().String()) + " .* flags=b ")
+	for !w.returns(blockTime) && w.load.calmSince(began) {
+		if list, _ := w.observer.Do("CLIENT", "LIST"); blocked.MatchString(Text(list)) {
+			return true
+		}
+		if time.Since(began) > wakeLimit && w.load.calmSince(began) {
+			w.load.Failf("the worker of %s is not blocked after %s", w.key, wakeLimit)
+			break
+		}
+	}
+	return false
+}
+
 // quit lets the worker close its connection just as its job arrives. The manual allows a lost job under faults, so it waits for calm.
 func (w *waiter) quit(producer *Client) ledger.Outcome {
 	began := time.Now()
@@ -113,7 +133,7 @@ func (w *waiter) quit(producer *Client) ledger.Outcome {
 		return ledger.Unreached
 	}
 	defer end()
-	if w.returns(blockTime) {
+	if !w.blocks(began) {
 		return ledger.Silent
 	}
 	// A push and a pop take about ten round trips, of which some may cross to another datacenter.
