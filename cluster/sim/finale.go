@@ -283,7 +283,7 @@ func (f *finale) compare() {
 			}
 		}
 		w.totals.Checks[checkEqual] += uint64(len(w.replicasOf(key)))
-		if !w.compareDigests(key) && (f.last.began || !w.equalAboveExpiry(key)) {
+		if !w.compareDigests(key) && !w.equalAfterCacheGrace(key) && (f.last.began || !w.equalAboveExpiry(key)) {
 			w.fail("I2 equal", key, "replicas differ at the end:\n%s", w.replicas(key))
 		}
 		for _, n := range w.nodes {
@@ -295,6 +295,21 @@ func (f *finale) compare() {
 			}
 		}
 	}
+}
+
+// equalAfterCacheGrace reports whether the replicas of a cache key differ only in a deletion that is older than the cache's grace.
+// Digests leave such a deletion out, even before any replica has purged it.
+func (w *world) equalAfterCacheGrace(key int) bool {
+	if cacheLifetime(w.plan.keys[key].name) == 0 {
+		return false
+	}
+	f := &w.keys[key].forgotten
+	for _, n := range w.replicasOf(key) {
+		if k := n.keyState(key); k.Row.Tombstone.HLC <= n.clock.Read().Add(-int64(w.plan.limits.CacheGrace/millisecond)) {
+			f.cleared, f.expiry = object.MaxOf(f.cleared, k.Row.Tombstone), object.MaxOf(f.expiry, k.Row.Tombstone)
+		}
+	}
+	return w.compareDigests(key)
 }
 
 // equalAboveExpiry reports whether the replicas of a key differ only in elements that a passed expiry hides. A read of all elements
