@@ -42,12 +42,6 @@ type Store interface {
 	Sync() error
 	// DropRange deletes all rows of [lo, hi), then stores the writes, all in one batch: writes within the range stay.
 	DropRange(lo, hi []byte, ws []object.Write) (object.Commit, error)
-	// ExpiredCandidates returns up to limit keys, from after on (nil: the first), of rows that may have expired before that time
-	// (ms since the Unix epoch). next is the after of the next call (nil: at the end); with an error it is behind what could not
-	// be read. The caller checks each row again.
-	//
-	// Deprecated: A node reads its expiry index, and never calls this method.
-	ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error)
 }
 
 // ScrubStore is the part of a Store that compares its files with their checksums, and drops damaged rows so that they are written anew. Lose, Regain and
@@ -78,10 +72,6 @@ type Links interface {
 	Crowded(to object.NodeID) bool
 	// TakesLong reports whether a message of this size would be queued, and probably be written within this time.
 	TakesLong(to object.NodeID, size int, within time.Duration) bool
-	// AllReadPages is never called.
-	//
-	// Deprecated: Every member that gets a link reads strings that are stored as pages.
-	AllReadPages() bool
 }
 
 // nobody is the Links of a standalone node.
@@ -91,7 +81,6 @@ func (nobody) Send(object.NodeID, wire.Message) bool            { return false }
 func (nobody) Linked(object.NodeID) bool                        { return false }
 func (nobody) Crowded(object.NodeID) bool                       { return false }
 func (nobody) TakesLong(object.NodeID, int, time.Duration) bool { return true }
-func (nobody) AllReadPages() bool                               { return true }
 
 // Keeper is the node's part in the agreement on the next ring (package keeper). Its methods must not block.
 type Keeper interface {

@@ -28,8 +28,6 @@ type Call struct {
 	Multi *MultiSlot
 	// MultiRead is set in place of Slot and Multi for a read of several slots that need not be atomic.
 	MultiRead *MultiRead
-	// Deprecated: Bundle has no effect.
-	Bundle *Bundle
 	// Earlier makes Start on a standalone node wait while blocked clients have their turns at the call's keys. It points to the caller's
 	// calls that are started and not finished, which Start commits before it waits.
 	Earlier *[]*Call
@@ -71,7 +69,7 @@ func (c *Call) Reset() {
 		c.coreRequest.Reset()
 	}
 	clear(c.stored)
-	c.Multi, c.MultiRead, c.Bundle, c.Earlier, c.Patience, c.node, c.tier = nil, nil, nil, nil, nil, nil, nil
+	c.Multi, c.MultiRead, c.Earlier, c.Patience, c.node, c.tier = nil, nil, nil, nil, nil, nil
 	c.Present, c.part, c.stored, c.pending, c.several = 0, nil, c.stored[:0], false, false
 }
 

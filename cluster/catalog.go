@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"errors"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -37,8 +36,5 @@ func (l *catalogLink) Alive(id ring.NodeID) bool { return l.view.Alive(object.No
 func (l *catalogLink) Ask(to ring.NodeID, message []byte, timeout time.Duration) ([]byte, error) {
 	return l.asks.Ask(object.NodeID(to), ask.Catalog, message, max(timeout, time.Duration(l.view.Timeout)))
 }
-
-// SyncOld is a deprecated method of catalog.Cluster, which is never called.
-func (*catalogLink) SyncOld(ring.NodeID) error { return errors.ErrUnsupported }
 
 func (l *catalogLink) Settled() { l.settled() }

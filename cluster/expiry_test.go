@@ -119,7 +119,13 @@ func (c *testCluster) wantSwept(keys int64) {
 	c.t.Helper()
 	synctest.Wait()
 	for i, n := range c.nodes {
-		left, _, err := n.store.ExpiredCandidates(n.NowMillis(), nil, 10)
+		var left []string
+		err := n.store.Scan(nil, []byte{object.SpaceData + 1}, func(key, row []byte) bool {
+			if at, ok := object.PeekExpiry(row); ok && at < n.NowMillis() {
+				left = append(left, string(key))
+			}
+			return true
+		})
 		if got := n.Keyspace().Databases()[0].Keys; got != keys || len(left) > 0 || err != nil {
 			c.t.Errorf("node %d has %d keys, want %d; expired rows: %q, %v", i, got, keys, left, err)
 		}

@@ -124,8 +124,8 @@ func (p *partition) ReadTook(t dynamo.Time) {
 	h.pace.ReadTook(t)
 }
 
-// Speculate implements dynamo.Host.
-func (p *partition) Speculate(questions int) bool { return p.node.hedger.Hedge(questions) }
+// Hedge implements dynamo.Host.
+func (p *partition) Hedge(questions int) bool { return p.node.hedger.Hedge(questions) }
 
 // hedger decides when a slow read asks more replicas. It is one dynamo.Pace for all reads of the node.
 type hedger struct {

@@ -212,8 +212,6 @@ func TestOthersPassALongStep(t *testing.T) {
 	eventually(t, "the standstill", inBackground(func() { n.ticker.Standstill.Check(n.Time() + 1000*dynamo.Millisecond) }))
 }
 
-func (sentMessages) AllReadPages() bool { return true }
-
 func (sentMessages) Linked(object.NodeID) bool                        { return true }
 func (sentMessages) Crowded(object.NodeID) bool                       { return false }
 func (sentMessages) TakesLong(object.NodeID, int, time.Duration) bool { return true }

@@ -117,7 +117,7 @@ func TestSizeIsExact(t *testing.T) {
 			time.Sleep(4 * time.Second)
 			b.wantExactSize("after expiry")
 			b.node.Close()
-			counts := b.node.SaveCounts()
+			counts := b.node.counts.Save()
 			if round%3 > 0 {
 				withoutSides(t, b.store)
 			}
@@ -227,11 +227,11 @@ func TestDigestsFollowTheRows(t *testing.T) {
 			time.Sleep(5 * time.Second) // of the bubble's clock: keys expire
 			b.wantExactSize("after expiry")
 			b.node.Close()
-			followed := b.node.SaveCounts()
+			followed := b.node.counts.Save()
 			b = start(t, withoutSides(t, b.store), nil, b.node.Latest())
 			synctest.Wait()
 			b.node.Close()
-			if followed == nil || string(followed) != string(b.node.SaveCounts()) {
+			if followed == nil || string(followed) != string(b.node.counts.Save()) {
 				t.Fatal("a recount gives other counts or digests")
 			}
 		}

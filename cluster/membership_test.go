@@ -250,7 +250,7 @@ func TestAloneAndNotAlone(t *testing.T) {
 		}
 		joint := &Joint{All: true, flush: object.DBSetOf(0)}
 		joint.Op, joint.Write = flushOp(joint.flush), true
-		if first.node.StartJoint(joint); !errors.Is(joint.Err, ErrNotAlone) {
+		if joint.start(first.node); !errors.Is(joint.Err, ErrNotAlone) {
 			t.Errorf("a node of two flushes by itself: %v", joint.Err)
 		}
 		first.readAll(t, "2")

@@ -16,6 +16,9 @@ import (
 // A standalone node runs the call in Start, under the locks of all its partitions. In a cluster the call stays Pending, and Finish runs it
 // on the caller's goroutine with two-phase commit, at QUORUM or above. The node switches between the two ways when nodes join or leave.
 // The call's Slot, Deadline, Atomic and ReadsLong are ignored.
+//
+// In a cluster the call's Op is evaluated on this node, perhaps several times. If the Op is Open, its Input.Load waits for other nodes, with
+// no mutex held. Only a TimeoutError whose Progress is Unknown leaves open whether anything was stored.
 type MultiSlot struct {
 	SlotOf func(object.KeyRef) object.Slot
 	// Limits apply to two-phase commit.
@@ -27,13 +30,10 @@ type MultiSlot struct {
 	// Portable says that Options.Parse can read the operation's body for AnySlot. If the keys are hot, a copy of the operation then runs in
 	// a batch on any node, and the operation only takes the reply.
 	Portable bool
-	// Spanner runs the call in a cluster; nil: the node does. The calls of one Finish must have the same.
-	Spanner *Spanner
 	// Confirm is that of span.Transaction. A call that has it is never Portable, and fails with ErrUnconfirmed on a standalone node.
-	// REQUIRES: Confirm or Spanner is nil.
 	Confirm func() error
 	// Validation is that of span.Transaction. A call that has it also fails with span.ErrInvalid on a standalone node, and if it is Portable
-	// and its keys are hot. REQUIRES: Validation or Spanner is nil.
+	// and its keys are hot.
 	Validation *span.Validation
 
 	// Partitions is how many partitions two-phase commit has touched, at least 1. It stays 0 on a standalone node. Written has the slots
@@ -64,8 +64,6 @@ var (
 	ErrRingChanging = errors.New("cluster: nodes are joining and leaving")
 	// ErrUnconfirmed says that the condition of MultiSlot.Confirm does not hold, or cannot be checked.
 	ErrUnconfirmed = errors.New("cluster: the transaction was not confirmed")
-	// ErrNoSpans says that the Spanner of the call is not ready.
-	ErrNoSpans = errors.New("cluster: transactions over several slots are turned off")
 )
 
 var errInterrupted = errors.New("cluster: a panic has interrupted the transaction")
@@ -164,9 +162,6 @@ func (calls multiCalls) finish(n *Node) {
 
 // runTwoPhase runs the calls with two-phase commit. It returns the calls that are left because the node is standalone.
 func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
-	if spanner := calls[0].Multi.Spanner; spanner != nil {
-		return calls.runBy(spanner, n)
-	}
 	for i, c := range calls {
 		m := c.Multi
 		if m.Program != nil {
@@ -182,37 +177,6 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 		m.Partitions, m.Written, m.Keys, c.Err = max(result.Partitions, 1), result.Written, result.Keys, err
 	}
 	return nil
-}
-
-// runBy is runTwoPhase for calls with a Spanner.
-func (calls multiCalls) runBy(spanner *Spanner, n *Node) (left multiCalls) {
-	if !spanner.IsReady() {
-		if n.view.Alone() {
-			return calls
-		}
-		for _, c := range calls {
-			c.end(ErrNoSpans)
-		}
-		return nil
-	}
-	spans := make([]*Span, len(calls))
-	for i, c := range calls {
-		m := c.Multi
-		if m.Program != nil {
-			m.Program.Widen(false)
-		}
-		c.end(errInterrupted) // as in runTwoPhase
-		spans[i] = &Span{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
-	}
-	spanner.Run(spans)
-	for i, c := range calls {
-		if s := spans[i]; errors.Is(s.Err, ErrAlone) {
-			left = append(left, c)
-		} else {
-			c.Multi.Partitions, c.Multi.Written, c.Err = max(s.Partitions, 1), s.Written, s.Err
-		}
-	}
-	return left
 }
 
 // runJoint runs the calls as joint operations. It returns the calls that are left because the node is in a cluster.

@@ -269,15 +269,8 @@ func testJointRefused(t *testing.T) {
 	crowd := silent(t, newHeldStore(), 3, 0, raised)
 	defer crowd.Close()
 	c, o := joint(true, "a", "bb")
-	c.Multi.Spanner = new(Spanner)
-	crowd.Start(c)
-	crowd.Finish([]*Call{c})
-	if !errors.Is(c.Err, ErrNoSpans) || c.Pending() {
-		t.Errorf("in a cluster whose Spanner is not ready: %v", c.Err)
-	}
 	j := c.newJoint()
-	crowd.StartJoint(j)
-	crowd.FinishAll(nil, []*Joint{j})
+	j.start(crowd)
 	if !errors.Is(j.Err, ErrNotAlone) || o.saw != nil {
 		t.Errorf("on a ring of three: %v, saw %v", j.Err, o.saw)
 	}
@@ -338,20 +331,5 @@ func testCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
 	c.Multi.Program.Widen(false)
 	if _, stored := b.get(0, "a"); !errors.Is(c.Err, ErrRingChanging) || stored {
 		t.Errorf("error %v, stored %v", c.Err, stored)
-	}
-}
-
-func TestDeprecatedEntryPoints(t *testing.T) { synctest.Test(t, testDeprecatedEntryPoints) }
-
-func testDeprecatedEntryPoints(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
-	defer b.node.Close()
-	c, _ := joint(true, "a", "bb")
-	j, s := c.newJoint(), &Span{Op: c.Op, Write: true, SlotOf: c.Multi.SlotOf}
-	b.node.StartJoint(j)
-	b.node.FinishAll(nil, []*Joint{j})
-	RunSpans(b.node, []*Span{s})
-	if v, _ := b.get(0, "bb"); v != "1" || j.Err != nil || !errors.Is(s.Err, ErrAlone) {
-		t.Errorf("value %q, joint: %v, span: %v", v, j.Err, s.Err)
 	}
 }

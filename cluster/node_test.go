@@ -310,7 +310,7 @@ func testCountsSurviveAnUpgrade(t *testing.T) {
 	b.counted()
 	b.node.Close()
 	want := b.node.Keyspace().Databases()
-	saved := b.node.SaveCounts()
+	saved := b.node.counts.Save()
 	if saved == nil {
 		t.Fatal("nothing saved")
 	}

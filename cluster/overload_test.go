@@ -52,8 +52,6 @@ type narrow struct {
 	shut map[object.NodeID]bool
 }
 
-func (narrow) AllReadPages() bool { return true }
-
 func (n narrow) TakesLong(to object.NodeID, _ int, _ time.Duration) bool { return !n.shut[to] }
 
 // sized is an operation of which only the size matters.

@@ -164,21 +164,6 @@ func (s *heldStore) Sync() error {
 	return nil
 }
 
-func (s *heldStore) ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error) {
-	err = s.Scan(after, []byte{object.SpaceData + 1}, func(key, row []byte) bool {
-		if at, ok := object.PeekExpiry(row); !ok || at >= before || bytes.Equal(key, after) {
-			return true
-		}
-		if len(keys) == limit {
-			next = keys[limit-1]
-			return false
-		}
-		keys = append(keys, bytes.Clone(key))
-		return true
-	})
-	return keys, next, err
-}
-
 // len returns the number of rows, without side rows.
 func (s *heldStore) len() int {
 	s.mu.Lock()

@@ -70,7 +70,6 @@ const (
 const (
 	ErrDBIndex         Error = "ERR DB index is out of range"
 	ErrClusterDisabled Error = "ERR This instance has cluster support disabled"
-	ErrCrossSlot       Error = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrSlotOnly        Error = "ERR Invalid slot"                   // CLUSTER COUNTKEYSINSLOT
 	ErrSlotOrKeyCount  Error = "ERR Invalid slot or number of keys" // CLUSTER GETKEYSINSLOT
 )

@@ -6,10 +6,6 @@ const (
 	ErrUserName     Error = "ERR Usernames can't contain spaces or null characters"
 	ErrPassBits     Error = "ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096"
 	ErrTooManyUsers Error = "ERR there are too many users"
-	// ErrDatabaseRules is never returned.
-	//
-	// Deprecated: Every member can enforce the rules for databases.
-	ErrDatabaseRules Error = "ERR users cannot be limited to databases until all members of the cluster are upgraded"
 )
 
 // Errors of the rules for databases, in the words of Valkey 9.1.

@@ -156,7 +156,6 @@ func TestClusterErrorsEqualRedis(t *testing.T) {
 		}
 		r.do("DEBUG", "SLEEP", "0.1")
 	}
-	errorCase{ErrCrossSlot, "MGET a b", ""}.run(t, r)
 }
 
 // protocolError sends bytes over a connection of their own and wants one error

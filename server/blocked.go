@@ -98,9 +98,6 @@ func (b *blockingPop) first() bool {
 		if s.exec.Locate(keys).Several && !s.exec.Topology.Standalone() {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
 			b.apart = s.exec.Splits(keys, true, route.BelowLinear) && !command.OverLimit(op)
-			if b.awaited.Moves && s.srv.opt.Spanner.refuses() {
-				b.apart = false // the move fails at once, instead of when an element arrives
-			}
 		}
 		if b.apart {
 			return b.popFirstOf(indexes(len(b.awaited.Keys)))

@@ -30,8 +30,6 @@ type ForwardedOptions struct {
 	Encodings     func() command.Encodings
 	IdleTimes     command.IdleTimes
 	FeedDB        func() object.DBSet
-	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
-	OlderMembers func() bool
 }
 
 // ForwardedParser returns a function that makes operations from the bodies that other nodes forward. The operation keeps the

@@ -22,10 +22,6 @@ type Node interface {
 	// belongs to the node, which may evaluate its operation and take its reply on any goroutine.
 	Start(c *cluster.Call)
 	Finish(cs []*cluster.Call)
-	// Deprecated: The server does not call StartJoint. Start takes calls on several slots too.
-	StartJoint(j *cluster.Joint)
-	// Deprecated: The server does not call FinishAll.
-	FinishAll(cs []*cluster.Call, js []*cluster.Joint)
 	// Prefetch is a hint of which keys the next calls have.
 	Prefetch(u *cluster.Upcoming)
 

@@ -26,9 +26,6 @@ type Options struct {
 	Node   Node
 	Keys   Keyspace     // of Node
 	Logger *slog.Logger // nil: nothing is logged
-	// Spanner decides whether a cluster runs transactions over several slots, and runs them. The zero Spanner leaves both to Node, which
-	// is faster for contended keys.
-	Spanner Spanner
 
 	// Cluster and Forward are the listeners of the two ports, already bound; nil: the port is off. The server closes them.
 	Cluster net.Listener
@@ -60,8 +57,6 @@ type Options struct {
 
 	// Topology returns the ring as cluster clients see it, never nil.
 	Topology topology.Source
-	// Deprecated: LacksOptions is ignored. Every member reads the options of a forwarded operation.
-	LacksOptions func(object.NodeID) bool
 	// Links returns the connections to other nodes, for CLUSTER LINKS; nil: there are none.
 	Links func() []Link
 
@@ -81,10 +76,6 @@ type Options struct {
 	Levels consistency.Levels
 	// HasRoom is that of cluster.Options, for a read that is split over slots.
 	HasRoom func(bytes int) bool
-	// Deprecated: Upgraded is ignored. Every member that gets a link has the protocol of release 0.4.
-	Upgraded func() bool
-	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
-	OlderMembers func() bool
 	// OperationTimeout is cluster.Options.Timeout. Admission control keeps the delay of running operations well below it.
 	OperationTimeout time.Duration
 	// RoundTrip returns the round trip to the most distant member without load, for admission control. It must not wait. nil: 0.
@@ -100,8 +91,6 @@ type Options struct {
 	RecoverAccess bool
 	// Catalog replicates the changes of users; nil: they are kept in memory.
 	Catalog *catalog.Catalog
-	// Deprecated: HasOlderMembers is ignored. Every member applies cluster-wide settings and users.
-	HasOlderMembers func() bool
 	// Keyspaces are the consistency levels of keys by prefix.
 	Keyspaces []KeyspaceRule
 

@@ -16,12 +16,11 @@ import (
 
 // sessionSet holds the open connections.
 type sessionSet struct {
-	mu       sync.Mutex
-	byID     map[int64]*session
-	hidden   int           // number of sessions in byID that were killed but have not ended yet
-	reserved int           // connections of ClientSlots
-	serial   int64         // of the latest id
-	idle     chan struct{} // closed when the set becomes empty; nil: nobody waits for that
+	mu     sync.Mutex
+	byID   map[int64]*session
+	hidden int           // number of sessions in byID that were killed but have not ended yet
+	serial int64         // of the latest id
+	idle   chan struct{} // closed when the set becomes empty; nil: nobody waits for that
 
 	closedIn, closedOut       atomic.Int64 // the traffic of removed connections, in bytes
 	closedReads, closedWrites atomic.Int64
@@ -53,7 +52,7 @@ func leastClientID(now time.Time, t *topology.Topology) int64 {
 func (t *sessionSet) add(s *session, limit int) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.byID)+t.reserved >= limit {
+	if len(t.byID) >= limit {
 		return false
 	}
 	if t.byID == nil {
@@ -63,23 +62,6 @@ func (t *sessionSet) add(s *session, limit int) bool {
 	s.id = t.serial*nodeTags + s.id%nodeTags
 	t.byID[s.id] = s
 	return true
-}
-
-// reserve counts a connection that has no session, unless there are limit connections already.
-func (t *sessionSet) reserve(limit int) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.byID)+t.reserved >= limit {
-		return false
-	}
-	t.reserved++
-	return true
-}
-
-func (t *sessionSet) unreserve() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.reserved--
 }
 
 // find returns an open connection; nil if there is none of that id, or it was killed.

@@ -130,7 +130,7 @@ func New(o Options) (*Server, error) {
 	s.executors = executor.NewShared(executor.Options{
 		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate, RemoteGate: s.remoteGate, Remote: s.remote(), Expirer: o.Node.Expirer(),
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
-		StoodStill: o.Node.StoodStill, Spanner: o.Spanner.forExecutors(), Tracker: s.tracker,
+		StoodStill: o.Node.StoodStill, Tracker: s.tracker,
 	})
 	s.info = info.New(s.infoSources())
 	s.openUsers()

@@ -49,10 +49,6 @@ type Options struct {
 	Down func(object.NodeID) bool
 	// MaxAnswering is how many handlers run at once. Further questions are refused. 0: 16.
 	MaxAnswering int
-	// Upgraded is never called.
-	//
-	// Deprecated: Every member that gets a link has the protocol of release 0.4.
-	Upgraded func() bool
 }
 
 // Exchange asks other nodes and answers them. Register all handlers before the first Receive. The other methods may be called

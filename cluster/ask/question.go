@@ -31,8 +31,6 @@ const (
 	Usage Question = 5
 	// Permission (6) is asked and answered by the cores of a partition.
 	Permission Question = dynamo.AskPermission
-	// Deprecated: Use Permission.
-	Claim = Permission
 	// Wait: since u64 | (uvarint len | queue)* -> nothing, once one of the keys is written
 	Wait Question = 7
 	// WaitEnd has the ID of the Wait that ends, and names the queues whose next waiter is to be woken. It gets no answer.

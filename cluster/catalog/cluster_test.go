@@ -143,7 +143,6 @@ type link struct{ from *member }
 
 func (l link) Ring() *ring.Ring          { return l.from.net.ring }
 func (l link) Alive(id ring.NodeID) bool { return l.from.net.nodes[id].side == l.from.side }
-func (l link) SyncOld(ring.NodeID) error { return ErrNoCatalog }
 func (l link) Settled()                  {}
 
 func (l link) Ask(to ring.NodeID, message []byte, _ time.Duration) ([]byte, error) {

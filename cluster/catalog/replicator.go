@@ -19,10 +19,6 @@ type Cluster interface {
 	Alive(id ring.NodeID) bool
 	// Ask passes a message to Answer at another member, and waits for the result.
 	Ask(to ring.NodeID, message []byte, timeout time.Duration) ([]byte, error)
-	// SyncOld is never called.
-	//
-	// Deprecated: Every member that gets a link has a catalog.
-	SyncOld(with ring.NodeID) error
 	// Settled reports that Replicator.Settled has become true. It must not wait.
 	Settled()
 }

@@ -155,9 +155,6 @@ func (p *Partition) AtRest() bool {
 	return p.dispatch.ops.All.OnlyFlushes() && !p.busyBesideTable() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
 }
 
-// SetDatabaseRow takes over the row of a database that the driver has stored itself.
-func (p *Partition) SetDatabaseRow(db uint8, row object.DatabaseRow) { p.en.SetDatabaseRow(db, row) }
-
 // MayRunScript reports whether the next step may evaluate an open operation, which can take seconds. It is no step.
 func (p *Partition) MayRunScript() bool { return p.dispatch.ops.MayRunScript() }
 

@@ -73,8 +73,6 @@ func checkAnnounced(t *testing.T, a announcement) {
 		t.Fatalf("%+v has the unheard nodes %v", a.Meta, got.unheard)
 	case fitsOlder(a.Meta) && !bytes.Equal(b, a.appendUncut(nil)):
 		t.Fatalf("%+v has other bytes than in release 0.4", a.Meta)
-	case a.Replaces == "" && fitsOlder(a.Meta) != (a.CheckForOlder() == nil):
-		t.Fatalf("%+v: CheckForOlder returns %v", a.Meta, a.CheckForOlder())
 	}
 	least := a.Meta
 	least.Description = Description{}

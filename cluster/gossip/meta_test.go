@@ -158,7 +158,7 @@ func TestDescriptionFollowsTheOlderFields(t *testing.T) {
 // A description never keeps a node from starting, and never makes its meta too long for memberlist.
 func TestDescriptionTakesTheSpaceThatIsLeft(t *testing.T) {
 	a := announcement{Meta: Meta{Client: strings.Repeat("a", maxHost) + ":1", Weight: 1}, incarnation: 1}
-	for next := a.Meta; next.CheckForOlder() == nil; next.Peer = "b" + cmp.Or(next.Peer, ":1") {
+	for next := a.Meta; next.Check() == nil && next.checkSpace(fullListSpace) == nil; next.Peer = "b" + cmp.Or(next.Peer, ":1") {
 		a.Meta = next
 	}
 	a.Description = Description{Name: "node1", Version: strings.Repeat("v", maxPlace), Admin: "c:1"}

@@ -29,11 +29,6 @@ const (
 type Steering struct {
 	// Alone reports whether the node has no peers. The clock then follows its wall clock by itself, and otherwise waits for Steer.
 	Alone func() bool
-
-	// Deprecated: MayNarrow has no effect, because every peer knows narrow eras.
-	MayNarrow func() bool
-	// Deprecated: MayBeginEra has no effect, because every peer knows wide eras.
-	MayBeginEra func() bool
 }
 
 // steering is the state of a clock's corrections.
@@ -74,9 +69,6 @@ type Times struct {
 	EraID   object.EraID
 	// Confirmed says that Present is the time of a majority of the members.
 	Confirmed bool
-
-	// Deprecated: Use EraID.
-	Era object.Era
 }
 
 // WallAhead returns by how many ms the wall clock is ahead of the cluster's time.
@@ -90,7 +82,7 @@ func (c *Clock) Times() Times {
 	read := max(c.physical(k, wall, steady), c.Latest())
 	return Times{
 		Wall: wall, Present: present.UnixMilli(), Read: read.UnixMilli(), Lead: k.leadAt(steady), EraID: read.EraID(), Confirmed: k.confirmed,
-		Era: read.Era(), Shift: present.UnixMilli() - timeAt(steady),
+		Shift: present.UnixMilli() - timeAt(steady),
 	}
 }
 

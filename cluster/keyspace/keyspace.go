@@ -11,7 +11,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
 )
@@ -62,10 +61,6 @@ type Options struct {
 	Registers Registers
 	// Busy reports whether any member has worked on a large operation within a time. It may be nil.
 	Busy func(within time.Duration) bool
-	// CommonLevel is ignored.
-	//
-	// Deprecated: Every member that gets a link has wire.FeatureLevel6.
-	CommonLevel wire.CommonLevel
 }
 
 // Keyspace counts and lists the keys of all slots. It is safe for concurrent use. It does not wait for operations that are still under way.

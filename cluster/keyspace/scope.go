@@ -17,9 +17,6 @@ type ClientMap struct {
 	StandIns []object.NodeID
 }
 
-// Covers returns a function that reports whether a slot is in a scope, by the ring and the reachable nodes of this moment.
-func (k *Keyspace) Covers(scope Scope) func(object.Slot) bool { return k.CoversFor(ClientMap{}, scope) }
-
 // CoversFor is Covers, and adds the slots of all missing primaries.
 func (k *Keyspace) CoversFor(m ClientMap, scope Scope) func(object.Slot) bool {
 	v := k.view()

@@ -57,10 +57,6 @@ type Options struct {
 	// PackedHead and StringHead may be nil.
 	PackedHead PackedHead
 	StringHead StringHead
-	// Peek is never called.
-	//
-	// Deprecated: No read of a row counts as a use of its key.
-	Peek func(dst, key []byte) (row []byte, err error)
 	// KeepsSiblings sets object.KeyState.KeepsSiblings of each key that is loaded; nil: no key keeps siblings.
 	KeepsSiblings func(name []byte) bool
 	// PackBytes is how many bytes the elements of a key may take inside its key row.

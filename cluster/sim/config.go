@@ -39,10 +39,6 @@ type Config struct {
 	Ops     int      // at most so many operations; 0: as drawn
 	Clients int      // at most so many clients
 	Without FaultSet // faults that do not happen
-	// Register has no effect.
-	//
-	// Deprecated: every run uses the register.
-	Register bool
 	// Spans makes the keys of each group lie in several slots.
 	Spans bool
 	// Mixed makes transactions over several slots meet flushes, expiry, pages and weak writes.
@@ -64,10 +60,6 @@ type Config struct {
 	Hiccups bool
 	// Feed turns the change feed on.
 	Feed bool
-	// Upgrade has no effect.
-	//
-	// Deprecated: every run uses today's protocol.
-	Upgrade bool
 }
 
 // String is the config as the command's flags.

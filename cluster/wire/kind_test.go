@@ -1,9 +1,6 @@
 package wire
 
-import (
-	"bytes"
-	"testing"
-)
+import "testing"
 
 // kindEnd is one past the last kind.
 const kindEnd = Kind(len(kinds))
@@ -34,23 +31,6 @@ func TestRequests(t *testing.T) {
 		}
 		if w, ok := reply.(*WriteReply); ok && w.Attempt != 3 {
 			t.Errorf("the refusal of a Write has attempt %d", w.Attempt)
-		}
-	}
-}
-
-func TestForOlderPeer(t *testing.T) {
-	origin := Origin{Node: 1, Inc: 2, ID: 3}
-	for _, c := range []struct{ sent, want Message }{
-		{&Forward{Slot: 7, Write: true, Limit: 9, Origin: origin}, &Forward{Slot: 7, Write: true}},
-		{&Write{Slot: 7, Reason: ReasonClient, Receipt: &Receipt{Origin: origin}}, &Write{Slot: 7, Reason: ReasonClient}},
-		{&Notice{What: 1}, &Notice{What: 1}},
-	} {
-		before := AppendFrame(nil, c.sent)
-		if got := ForOlderPeer(c.sent); !bytes.Equal(AppendFrame(nil, got), AppendFrame(nil, c.want)) {
-			t.Errorf("%s: got %+v, want %+v", c.sent.Kind(), got, c.want)
-		}
-		if !bytes.Equal(AppendFrame(nil, c.sent), before) {
-			t.Errorf("%s: the message was changed, though other links share it", c.sent.Kind())
 		}
 	}
 }

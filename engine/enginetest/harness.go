@@ -17,7 +17,6 @@ type Store interface {
 	ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
 	DropRange(lo, hi []byte, ws []object.Write) (object.Commit, error)
 	ApplyFreeing(ws []object.Write) (object.Commit, error)
-	ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error)
 	SnapshotSlot(object.Slot) object.Snapshot
 	Sync() error
 	Close() error
@@ -47,7 +46,6 @@ func Run(t *testing.T, harness func(t *testing.T) *Harness) {
 		{"Snapshot", testSnapshot},
 		{"DropRange", testDropRange},
 		{"RemoveElements", testRemoveElements},
-		{"Expired", testExpired},
 		{"Atomic", testAtomic},
 		{"VisibleBeforeWait", testVisibleBeforeWait},
 		{"Reopen", testReopen},

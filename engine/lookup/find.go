@@ -175,8 +175,3 @@ func (t *Tables) readCached(f *file, p []byte, offset uint64) bool {
 
 // Cold reports whether reads have lately had to wait for the disk. Only then is Warm worth its cost.
 func (t *Tables) Cold() bool { return t.cold.Load() > 0 }
-
-// ReadAhead has the kernel begin to read the block of a key, and does not wait for it. So the reads of several keys overlap.
-//
-// Deprecated: Use Warm.
-func (t *Tables) ReadAhead(key []byte) { t.Warm(key, false) }

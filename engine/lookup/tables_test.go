@@ -414,7 +414,7 @@ func TestFindWhileTablesAreReplaced(t *testing.T) {
 func TestReadAheadFollowsTheDisk(t *testing.T) {
 	tr := newTree(t, 1<<30, 1000)
 	tr.fill(coldReads + 1)
-	tr.ReadAhead(numbered(coldReads)) // a second read of this key would need no block
+	tr.Warm(numbered(coldReads), false) // a second read of this key would need no block
 	if tr.Cold() || tr.fs.prefetches.Load() != 0 {
 		t.Error("a cached block was read ahead")
 	}
@@ -422,8 +422,8 @@ func TestReadAheadFollowsTheDisk(t *testing.T) {
 	if tr.found(1) != 1 || !tr.Cold() {
 		t.Error("a read from the disk failed, or went unnoticed")
 	}
-	tr.ReadAhead(numbered(1))
-	tr.ReadAhead([]byte("absent"))
+	tr.Warm(numbered(1), false)
+	tr.Warm([]byte("absent"), false)
 	if n := tr.fs.prefetches.Load(); n != 1 {
 		t.Errorf("%d blocks were read ahead, want 1", n)
 	}

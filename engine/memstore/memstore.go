@@ -193,31 +193,6 @@ func (v *snapshot) Close() error {
 	return nil
 }
 
-// ExpiredCandidates returns up to limit keys behind after (nil: from the first) of data rows whose expiry is before that
-// time, in ms since the Unix epoch, and where to go on, nil at the end.
-func (s *Store) ExpiredCandidates(before int64, after []byte, limit int) (keys [][]byte, next []byte, err error) {
-	err = s.Scan(orFirst(after), []byte{object.SpaceData + 1}, func(key, row []byte) bool {
-		if at, ok := object.PeekExpiry(row); !ok || at >= before || bytes.Equal(key, after) {
-			return true
-		}
-		if len(keys) == limit {
-			next = keys[limit-1]
-			return false
-		}
-		keys = append(keys, bytes.Clone(key))
-		return true
-	})
-	return keys, next, err
-}
-
-// orFirst returns the least key of data for none.
-func orFirst(after []byte) []byte {
-	if after == nil {
-		return []byte{object.SpaceData}
-	}
-	return after
-}
-
 // Crash ends this store and returns what is found after it: all that was synced and the first keep of the batches that
 // were not (0 loses all of them, Unsynced() none).
 func (s *Store) Crash(keep int) *Store {

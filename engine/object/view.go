@@ -32,10 +32,6 @@ type Input struct {
 	MayDiverge bool
 	// Contested is WriteOrder.Contested.
 	Contested bool
-	// MayDetachMarkers is ignored.
-	//
-	// Deprecated: Every member can read the detached markers of a JSON document.
-	MayDetachMarkers bool
 	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
 	LoadsLast bool
 	// IDTime is the time in ms from which XADD makes ids, if that is not Now. It lets a script get the same ids when it runs again.
@@ -44,10 +40,6 @@ type Input struct {
 	Frequency func(key KeyRef) (counter int, counted bool)
 	// MayPage reports whether every node can read a string that is stored as pages; nil: all can.
 	MayPage func() bool
-	// Upgraded is ignored.
-	//
-	// Deprecated: Every member can read the row forms of feature level 5.
-	Upgraded func() bool
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. The node applies it after the evaluation,
 	// so only a batch needs it, between its members. It may be nil.
 	Lifetime func(name []byte) int64

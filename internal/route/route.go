@@ -71,8 +71,6 @@ type Cluster struct {
 	Replicas int
 	// PlainTransactions and MultiBySlot are the settings plain-transactions and multi-by-slot.
 	PlainTransactions, MultiBySlot bool
-	// NoTwoPhase says that two-phase commit is turned off. Every operation that can be split is then split, even at LINEAR.
-	NoTwoPhase bool
 }
 
 // Route is how an operation runs. It travels with the operation, in dynamo.Request.Route.
@@ -113,10 +111,10 @@ func (r Route) Fits(c Cluster) bool {
 }
 
 func (op Operation) splits(c Cluster) bool {
-	if op.Split == Never || op.linear() && !c.NoTwoPhase {
+	if op.Split == Never || op.linear() {
 		return false
 	}
-	return op.Split == BelowLinear || c.NoTwoPhase || c.MultiBySlot || c.PlainTransactions || !op.majority(c)
+	return op.Split == BelowLinear || c.MultiBySlot || c.PlainTransactions || !op.majority(c)
 }
 
 func (op Operation) linear() bool { return op.Level.Level == quorum.Linear }

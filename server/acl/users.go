@@ -30,10 +30,6 @@ type Options struct {
 	Catalog *catalog.Catalog // holds what commands have changed; nil: a catalog in memory
 	Node    uint64           // the id of this node
 	Logger  *slog.Logger     // nil: nothing is logged
-	// Members is ignored.
-	//
-	// Deprecated: Every member can enforce all rights.
-	Members Members
 }
 
 // Users holds the users: those of the node's configuration, overridden by the records of the catalog. A User in it is never changed,

@@ -47,8 +47,6 @@ type Code interface {
 type Services struct {
 	// Publish sends a message to the subscribers of a channel. It must not wait, and may keep its arguments.
 	Publish func(shard bool, channel, payload []byte)
-	// Deprecated: FeedDB is ignored. The rights for the feed's streams do not depend on the feed's state.
-	FeedDB func() object.DBSet
 	// Receivers returns what PUBLISH would reply to the client that the options describe. It is called with partitions locked.
 	Receivers func(m *Message, client Options) int
 	// Subscribers replaces Receivers if that is nil.
@@ -65,10 +63,6 @@ type Services struct {
 	Busy func()
 	// TracksUses reports whether a Report must have the keys that its script uses. It is nil if uses are never tracked.
 	TracksUses func() bool
-	// Upgraded is ignored.
-	//
-	// Deprecated: Every member has feature level 5.
-	Upgraded func() bool
 	// Tiered says that the node has a storage tier. The clock of a script then stops while it loads rows.
 	Tiered bool
 	// Pool may be nil.

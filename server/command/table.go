@@ -173,8 +173,6 @@ type Limits struct {
 	Full func() bool
 	// FeedDB returns the database of the change feed, or the empty set; nil: the feed is off. Any goroutine may call it.
 	FeedDB func() object.DBSet
-	// Deprecated: OlderMembers is ignored. Every member that gets a link has the types of modules.
-	OlderMembers func() bool
 }
 
 func (l Limits) feedDB() object.DBSet {

@@ -64,12 +64,6 @@ func (t *Table) Field(name string) Value {
 	return t.hash.get(Literal(name).hashed())
 }
 
-// Meta returns the metatable of t, or nil.
-func (t *Table) Meta() *Table { return t.meta }
-
-// ReadOnly reports whether changes of t are refused.
-func (t *Table) ReadOnly() bool { return t.readOnly }
-
 // SetReadOnly makes the State refuse or accept changes of t.
 func (t *Table) SetReadOnly(readOnly bool) { t.readOnly = readOnly }
 

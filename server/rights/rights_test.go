@@ -76,7 +76,7 @@ func TestDecisionsThatRedisLacks(t *testing.T) {
 }
 
 func TestFeedPrefixIsProtectedWithoutFeed(t *testing.T) {
-	if got := of(t, "+@all,~rondo:*").In(1).WithFeed(false).Check(split("get rondo:feed:0")); got != (Verdict{NoKey, 1}) {
+	if got := of(t, "+@all,~rondo:*").In(1).Check(split("get rondo:feed:0")); got != (Verdict{NoKey, 1}) {
 		t.Errorf("got %+v", got)
 	}
 }

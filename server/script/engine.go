@@ -85,10 +85,6 @@ func (e *Engine) Libraries() *Libraries { return e.libraries }
 type Ring struct {
 	// Script returns the source of a script; false: no node has it.
 	Script func(hash string) (string, bool)
-	// Alone is never called.
-	//
-	// Deprecated: a script has the same limits on a standalone node and in a cluster.
-	Alone func() bool
 }
 
 // SetRing tells the engine of other nodes.

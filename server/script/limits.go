@@ -14,10 +14,6 @@ import (
 type Limits struct {
 	Time   time.Duration
 	Memory int64 // bytes of its values, its pending writes and messages, and its reply
-	// Wait has no effect.
-	//
-	// Deprecated: Time applies in a cluster too.
-	Wait time.Duration
 }
 
 // DefaultLimits are those of a server without settings.

@@ -135,6 +135,3 @@ func (Links) Crowded(object.NodeID) bool { return false }
 
 // TakesLong is always true.
 func (Links) TakesLong(object.NodeID, int, time.Duration) bool { return true }
-
-// AllReadPages is always true.
-func (Links) AllReadPages() bool { return true }

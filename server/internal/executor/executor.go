@@ -41,8 +41,6 @@ type Settings struct {
 type Options struct {
 	Node   Node
 	Layout command.Layout
-	// Spanner runs transactions over several slots; nil: Node does.
-	Spanner *cluster.Spanner
 	// Hints remember in which slots each script has run.
 	Hints  *script.Habits
 	Events *push.Notifier
@@ -175,9 +173,6 @@ func (x *Executor) choose(op *route.Operation, slot object.Slot) route.Route {
 	c := route.Cluster{
 		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(slot).Replicas),
 		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot,
-	}
-	if spanner := x.shared.opt.Spanner; op.SeveralSlots && spanner != nil {
-		c.NoTwoPhase = !spanner.IsReady()
 	}
 	return route.Choose(*op, c)
 }

@@ -126,8 +126,6 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return resp.Error("ERR " + keyLevel.Error()), true
 	case errors.As(err, &level):
 		return resp.Error("ERR " + level.Error()), true
-	case errors.Is(err, cluster.ErrNoSpans):
-		return resp.ErrCrossSlot, true
 	case errors.Is(err, cluster.ErrRingChanging):
 		return errRingChanging, true
 	case errors.Is(err, cluster.ErrOverloaded):

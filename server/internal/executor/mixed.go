@@ -183,9 +183,7 @@ type mixer struct {
 
 func (m *mixer) init(o *Options) {
 	m.seed = maphash.MakeSeed()
-	if o.Spanner == nil { // a Spanner runs no validation
-		m.node, _ = o.Node.(Surveyor)
-	}
+	m.node, _ = o.Node.(Surveyor)
 }
 
 // keyOf returns order.Step.Key for a request in one slot. If two keys have the same hash, a read only takes a needless lock.

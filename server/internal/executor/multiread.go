@@ -43,7 +43,7 @@ func (x *Executor) SurveyLevel(keys []object.KeyRef, write bool) (cluster.Level,
 			return cluster.Level{}, false
 		}
 	}
-	ok := !x.Topology.Standalone() && !levels.Linear(write) && x.Tracking == nil && x.Topology.Disputed == 0 && x.shared.opt.Spanner == nil
+	ok := !x.Topology.Standalone() && !levels.Linear(write) && x.Tracking == nil && x.Topology.Disputed == 0
 	return levelOf(levels, write), ok
 }
 

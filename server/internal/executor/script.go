@@ -74,7 +74,7 @@ func (x *Executor) startProgram(t *Step, p *command.Program) {
 
 // multiSlot returns cluster.Call.Multi for an operation.
 func (x *Executor) multiSlot(op command.Op, deferred bool) *cluster.MultiSlot {
-	m := cluster.MultiSlot{SlotOf: x.shared.slotOf, Limits: x.shared.settings.Load().Limits, Deferred: deferred, Spanner: x.shared.opt.Spanner}
+	m := cluster.MultiSlot{SlotOf: x.shared.slotOf, Limits: x.shared.settings.Load().Limits, Deferred: deferred}
 	m.Confirm = x.Confirm
 	// Another node may put a key of a disputed database into another slot. Tracking needs the keys that a script reads.
 	m.Portable = x.Topology.Disputed == 0 && (x.Tracking == nil || ProgramOf(op) == nil)

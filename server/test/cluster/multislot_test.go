@@ -793,78 +793,6 @@ func TestWideTransactionSharesMessages(t *testing.T) {
 	}
 }
 
-// A program can turn transactions over several slots off. Operations are then split or refused.
-func TestSpannerThatIsNotReady(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := servertest.NewCluster(t, 3, 3, func(o *server.Options) {
-			o.Spanner = server.SpannerOf(o.Node.(*cluster.Node)) //nolint:staticcheck // this is the test of the deprecated function
-			o.Spanner.Ready = func() bool { return false }
-		})
-		r := w.Servers[0]
-		c := r.DialForward()
-		servertest.WantLines(t, c, "", `
-		SELECT 3 -> OK
-		RENAME a b -> `+crossSlotReply+`
-		AT LINEAR RENAME a b -> `+crossSlotReply+`
-		BLMOVE a b LEFT LEFT 0 -> `+crossSlotReply+`
-		RPUSH list x -> :1
-		BLMOVE list b LEFT LEFT 0 -> `+crossSlotReply+`
-		WATCH a b -> `+crossSlotReply+`
-		XREAD STREAMS a b 0 0 -> nilarray
-		MGET a b -> [nil nil]
-		AT LINEAR MGET a b -> [nil nil]
-		MULTI -> OK
-		MSET a 1 b 2 -> QUEUED
-		EXEC -> [OK]
-		WATCH a -> OK
-		MULTI -> OK
-		SET b 3 -> QUEUED
-		EXEC -> `+crossSlotReply+`
-		MGET a b -> ["1" "2"]`)
-		c.Want(crossSlotReply, "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
-		c.Want(crossSlotReply, "EVAL", "redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])", "0", "a", "b")
-		if got := servertest.Show(r.DialCluster().Exec("INCR a", "INCR b")); got != crossSlotReply {
-			t.Errorf("EXEC on the cluster port: %s", got)
-		}
-	})
-}
-
-func TestSpannerRunsEveryTransaction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var runs atomic.Int64
-		var refuse atomic.Bool
-		w := servertest.NewCluster(t, 3, 3, func(o *server.Options) {
-			o.Spanner = server.SpannerOf(o.Node.(*cluster.Node)) //nolint:staticcheck // this is the test of the deprecated function
-			run := o.Spanner.Run
-			o.Spanner.Run = func(spans []*cluster.Span) {
-				runs.Add(int64(len(spans)))
-				if refuse.Load() {
-					spans[0].Err = cluster.ErrRingChanging
-					return
-				}
-				run(spans)
-			}
-		})
-		c := w.Servers[0].DialForward()
-		servertest.WantLines(t, c, "", `
-		SET a 1 -> OK
-		RENAME a b -> OK
-		MULTI -> OK
-		INCR a -> QUEUED
-		INCR b -> QUEUED
-		EXEC -> [:1 :2]`)
-		c.Want(":3", "EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", "2", "a", "b")
-		if runs.Load() != 3 {
-			t.Errorf("the Spanner has run %d transactions, want 3", runs.Load())
-		}
-		refuse.Store(true)
-		if got := c.Do("RENAME", "a", "b"); !got.IsError() {
-			t.Errorf("the Spanner's error became %s", servertest.Show(got))
-		}
-		c.Want(`["2" "3"]`, "MGET", "a", "b")
-	})
-}
-
 func multiBySlot(o *server.Options) { o.Settings.MultiBySlot = true }
 
 // On the forwarding port of a ring with more nodes than replicas, most keys are on other nodes. MGET and its variants are
@@ -1024,7 +952,7 @@ func TestSeveralSlotsAtOnce(t *testing.T) {
 // A transaction that began while the node was alone must run as one operation. If the node then refuses operations on
 // several slots, the transaction is not split, and changes nothing.
 func TestJoinDuringTransaction(t *testing.T) {
-	const refused = crossSlotReply
+	const refused = ringChangingReply
 	for port, mode := range []string{"cluster", "standalone"} {
 		for _, c := range []struct {
 			name, before, queued, reply string
@@ -1047,7 +975,7 @@ func TestJoinDuringTransaction(t *testing.T) {
 				for _, words := range strings.Split(c.queued, "|") {
 					client.Want("QUEUED", strings.Fields(words)...)
 				}
-				r.node.failMulti(cluster.ErrNoSpans)
+				r.node.failMulti(cluster.ErrRingChanging)
 				if !c.late {
 					v := view(3, 3)
 					v.Version = 2
@@ -1083,18 +1011,17 @@ func TestPlainClientOfRing(t *testing.T) {
 		c.Want("OK", "MSET", mine, "1", theirs, "2")
 		c.Want(`["1" "2"]`, "MGET", mine, theirs)
 		c.Want(":2", "EXISTS", mine, theirs)
-		r.node.failMulti(cluster.ErrNoSpans) // shows that the next commands are not split
-		const crossSlot = "-CROSSSLOT Keys in request don't hash to the same slot"
+		r.node.failMulti(cluster.ErrRingChanging) // shows that the next commands are not split
 		for _, words := range []string{"RENAME", "MSETNX", "COPY", "WATCH"} {
 			args := []string{words, mine, theirs}
 			if words == "MSETNX" {
 				args = []string{words, mine, "1", theirs, "2"}
 			}
-			c.Want(crossSlot, args...)
+			c.Want(ringChangingReply, args...)
 		}
 		c.Want("OK", "MULTI")
 		c.Want("QUEUED", "MGET", mine, theirs)
-		c.Want(crossSlot, "EXEC")
+		c.Want(ringChangingReply, "EXEC")
 		if got := servertest.Show(c.Do("HELLO")); !strings.Contains(got, `"mode" "cluster"`) {
 			t.Errorf("HELLO: %s", got)
 		}
@@ -1122,6 +1049,6 @@ func TestPlainClientOfRing(t *testing.T) {
 }
 
 const (
-	crossSlotReply = "-CROSSSLOT Keys in request don't hash to the same slot"
-	wrongTypeReply = "-WRONGTYPE Operation against a key holding the wrong kind of value"
+	ringChangingReply = "-UNAVAILABLE nodes are joining and leaving the cluster; nothing was written, try again"
+	wrongTypeReply    = "-WRONGTYPE Operation against a key holding the wrong kind of value"
 )

@@ -18,7 +18,6 @@ import (
 )
 
 const (
-	crossSlotReply = "-CROSSSLOT Keys in request don't hash to the same slot"
 	wrongTypeReply = "-WRONGTYPE Operation against a key holding the wrong kind of value"
 )
 

@@ -6,10 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/internal/servertest"
-	"github.com/rondokv/rondo/server/script"
 )
 
 func constantLibrary(name string, result int) string {
@@ -96,31 +93,6 @@ func TestRepeatedChangeOfLibrariesFailsAsOnOneRedis(t *testing.T) {
 			c.Want("-ERR Library not found", "FUNCTION", "DELETE", "f")
 		}
 	})
-}
-
-// The other node gets only the messages that a version without a catalog knows.
-func TestSyncOldLibraries(t *testing.T) {
-	ours, theirs := script.NewEngine(script.Options{}), script.NewEngine(script.Options{})
-	send := func(q ask.Question, body []byte) ([]byte, error) {
-		switch q {
-		case ask.LibrariesGet:
-			return theirs.Libraries().ExportSet(), nil
-		case ask.LibrariesPut:
-			return nil, theirs.Libraries().ImportSet(body)
-		}
-		return nil, fmt.Errorf("unknown question %v", q)
-	}
-	for i, e := range []*script.Engine{ours, theirs, ours} {
-		if _, err := e.Libraries().Load(constantLibrary(fmt.Sprint("f", i), i), false); err != nil {
-			t.Fatal(err)
-		}
-		if err := server.SyncOldLibraries(ours.Libraries(), send); err != nil { //nolint:staticcheck // this is the test of the deprecated function
-			t.Fatal(err)
-		}
-		if a, b := len(ours.Libraries().All()), len(theirs.Libraries().All()); a != i+1 || b != i+1 {
-			t.Errorf("after %d changes: %d and %d libraries", i+1, a, b)
-		}
-	}
 }
 
 // Replies are those of redis-server 7.0.15.

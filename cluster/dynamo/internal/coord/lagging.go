@@ -41,7 +41,7 @@ func (co *Coordinator) hedge(now timing.Time, op *inflight.Op) {
 		return
 	}
 	last := op.Gather.AskedAt + (op.Deadline()-op.Gather.AskedAt)/2
-	if now < last && !co.Host.Speculate(bits.OnesCount64(uint64(co.unasked(op)))) {
+	if now < last && !co.Host.Hedge(bits.OnesCount64(uint64(co.unasked(op)))) {
 		if !op.Gather.OverBudget {
 			op.Gather.OverBudget = true
 			co.Stats.OverBudget++

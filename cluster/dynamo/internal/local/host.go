@@ -39,10 +39,10 @@ type Host interface {
 	Alive(object.NodeID) bool
 	// HintRoom reports whether the node takes more hints: those of all its partitions together are bounded.
 	HintRoom() bool
-	// ReadBegins and ReadTook are those of the node's Pace, and Speculate is its Hedge.
+	// ReadBegins, ReadTook and Hedge are those of the node's Pace.
 	ReadBegins() timing.Time
 	ReadTook(timing.Time)
-	Speculate(questions int) bool
+	Hedge(questions int) bool
 	// Random returns 64 random bits.
 	Random() uint64
 	// Parse makes the operation that a peer forwarded from its body.
@@ -148,11 +148,6 @@ type Options struct {
 	Outbox *outbox.Outbox
 
 	Limits Limits
-
-	// Registers, Upgraded and AllUpgraded are ignored.
-	//
-	// Deprecated: Every cluster has registers, and all members have wire.FeatureLevel5 or later.
-	Registers, Upgraded, AllUpgraded func() bool
 
 	rows rows.Options // made of the others
 }

@@ -2,7 +2,6 @@ package request
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -40,44 +39,6 @@ type Attempt struct {
 	Ring *ring.Ring
 	// Repeatable says that the transaction may be sent again at once, with Origin, and with After as its birth. Limit does not hold then.
 	Repeatable bool
-}
-
-// maxEpochsSince is for how many epochs the lists of two rings name all owners that there have been in between. A plan takes three.
-const maxEpochsSince = 3
-
-func (a *Attempt) lists(current *ring.Ring, p ring.Partition) [][]ring.NodeID {
-	return [][]ring.NodeID{a.Ring.PreferenceList(p), a.Ring.Moving(p), current.PreferenceList(p), current.Moving(p)}
-}
-
-// Witnesses returns the nodes that may have the receipt of a transaction. The primary comes late, since it is most likely not to answer.
-//
-// Deprecated: Send the transaction again, with Request.Repeat.
-func (a *Attempt) Witnesses(current *ring.Ring, p ring.Partition) (ids []ring.NodeID) {
-	for _, id := range slices.Backward(slices.Concat(a.lists(current, p)...)) {
-		if !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
-// Unseen reports whether so many witnesses lack the receipt of a transaction that its rows have not reached a majority. After a barrier
-// that proves that the transaction is aborted.
-//
-// Deprecated: Send the transaction again, with Request.Repeat.
-func (a *Attempt) Unseen(current *ring.Ring, p ring.Partition, lacks map[ring.NodeID]bool) bool {
-	// The only replica of a partition uses no register, and keeps no receipts.
-	provable := len(a.Ring.Owners(p)) > 1 && len(current.Owners(p)) > 1 &&
-		(current.Since(p) <= a.Ring.Epoch() || current.Epoch() <= a.Ring.Epoch()+maxEpochsSince)
-	return provable && !slices.ContainsFunc(a.lists(current, p), func(list []ring.NodeID) bool {
-		absent := 0
-		for _, id := range list {
-			if lacks[id] {
-				absent++
-			}
-		}
-		return len(list) > 0 && 2*absent <= len(list)
-	})
 }
 
 // StartsAgain reports whether a forwarded write has failed before it started, for a reason that is likely to pass.

@@ -47,10 +47,6 @@ type Status struct {
 	Left bool
 	// Loads: the driver is to run a bulkload.Loader. Move has nothing to do.
 	Loads bool
-	// Serves is always false.
-	//
-	// Deprecated: Each question of another node is answered in the step that receives it.
-	Serves bool
 	// Rows and Bytes were taken in, or handed over and let go, since the role began: Move is paced by how Bytes grows.
 	Rows, Bytes uint64
 }
