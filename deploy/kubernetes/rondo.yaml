@@ -31,9 +31,6 @@ metadata:
 data:
   admin.yml: |
     # With this empty file as --config, rondo admin takes the node's TLS settings from the pod's variables.
-  # Only pods of release 0.5 read this file. Later pods have their settings in the annotation rondo/settings.
-  rondo.yml: |
-    {}
   start: |
     # Pods 0 to 2 found the ring. Any other pod joins it, and so does a founder that has lost its volume.
     set -eu
@@ -133,7 +130,7 @@ data:
   backup: |
     # The command must follow the backup on one node, so it cannot use the Service.
     set -eu
-    # Nodes of release 0.3 have only the second check.
+    # If no node has a quorum, any node that is ready will do.
     for check in quorumz readyz; do
       for i in 0 1 2; do
         node=$STATEFULSET-$i.$POD_DOMAIN:18379
@@ -143,14 +140,14 @@ data:
     rondo admin backup --addr "$node"
     if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP"; fi
 ---
-# The hooks read their own pod, and the controller's decisions in the StatefulSet. The stop hook of release 0.5 reads its scale.
+# The hooks read their own pod, and the controller's decisions in the StatefulSet.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: rondo
   labels: {app.kubernetes.io/name: rondo}
 rules:
-- {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], resourceNames: [rondo], verbs: [get]}
+- {apiGroups: [apps], resources: [statefulsets], resourceNames: [rondo], verbs: [get]}
 - {apiGroups: [""], resources: [pods], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -386,4 +383,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 5d061b1d6670a2a8
+# Checksum: 524f0387ccf587df

@@ -100,7 +100,7 @@ func TestChartKeepsTheMeaningOfSettings(t *testing.T) {
 	dir := t.TempDir()
 	render := func(settings string) (string, error) {
 		write(t, dir+"/values.yaml", "settings: {"+settings+"}")
-		return try("helm", "template", "rondo", checkout(chart), "--values", dir+"/values.yaml", "--show-only", "templates/hooks.yaml")
+		return try("helm", "template", "rondo", checkout(chart), "--values", dir+"/values.yaml", "--show-only", "templates/statefulset.yaml")
 	}
 	if _, err := render("unixsocketperm: 0660"); err == nil || !strings.Contains(err.Error(), "in quotes") {
 		t.Errorf("an octal mode without quotes: %v", err)
@@ -108,13 +108,20 @@ func TestChartKeepsTheMeaningOfSettings(t *testing.T) {
 	for _, mode := range []string{`"0660"`, "660"} {
 		out, err := render("durability: no, repair: {interval: off}, pipeline-order: off, transfer.rate: off, unixsocketperm: " + mode)
 		must(t, err)
-		var hooks struct{ Data map[string]string }
-		must(t, yaml.Unmarshal([]byte(out), &hooks))
-		write(t, dir+"/rondo.yml", hooks.Data["rondo.yml"])
+		var set struct {
+			Spec struct {
+				Template struct {
+					Metadata struct{ Annotations map[string]string }
+				}
+			}
+		}
+		must(t, yaml.Unmarshal([]byte(out), &set))
+		settings := set.Spec.Template.Metadata.Annotations["rondo/settings"]
+		write(t, dir+"/rondo.yml", settings)
 		l, err := conf.Load(nil, dir+"/rondo.yml", nil)
 		must(t, err)
 		if l.Durability != conf.DurabilityNo || l.RepairInterval != 0 || l.PipelineOrder != conf.PipelineOrderOff || l.TransferRate != 0 || l.UnixSocketPerm != 0o660 {
-			t.Errorf("the node misreads:\n%s", hooks.Data["rondo.yml"])
+			t.Errorf("the node misreads:\n%s", settings)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -22,9 +21,6 @@ import (
 const Port = "18379"
 
 const maxReplyBytes = 16 << 20
-
-// errBadRequest is a node's answer to an action or a member that it does not know.
-var errBadRequest = errors.New("bad request")
 
 // Client calls the pods of one StatefulSet. It reads its files for each request, because Secrets change.
 type Client struct {
@@ -70,8 +66,6 @@ func (c Client) call(ctx context.Context, pod decide.Pod, path string, request, 
 		return json.Unmarshal(body, reply)
 	case http.StatusForbidden, http.StatusTooManyRequests:
 		return decide.ErrLogin
-	case http.StatusBadRequest:
-		return fmt.Errorf("%w: %.300s", errBadRequest, bytes.TrimSpace(body))
 	}
 	return fmt.Errorf("%s: %.300s", response.Status, bytes.TrimSpace(body))
 }

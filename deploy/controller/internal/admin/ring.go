@@ -152,7 +152,7 @@ type outcome struct {
 // Leave begins the leave of some members, unless another member lacks the disk space for their data. It is safe to repeat.
 func (c Client) Leave(ctx context.Context, member decide.Pod, ids []string) error {
 	preview, err := c.post(ctx, member, "preview", ids)
-	if err != nil && !errors.Is(err, errBadRequest) { // release 0.5 has no preview
+	if err != nil {
 		return err
 	}
 	for _, n := range preview.Figures.Nodes {

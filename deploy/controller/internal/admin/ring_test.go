@@ -51,7 +51,7 @@ func TestLeaveFollowsItsPreview(t *testing.T) {
 		{http.StatusOK, `{"ok":true,"figures":{"nodes":[{"name":"db-0"}]}}`, true},
 		{http.StatusOK, `{"ok":true,"figures":{"nodes":[{"name":"db-0","short_bytes":1}]}}`, false},
 		{http.StatusOK, `{"code":"data may be lost"}`, false},
-		{http.StatusBadRequest, `unknown action "preview"`, true},
+		{http.StatusBadRequest, `unknown member`, false},
 		{http.StatusForbidden, "", false},
 	} {
 		left := false

@@ -17,8 +17,7 @@ func (d *step) guardRollout() {
 	switch failing := slices.IndexFunc(updated, func(p Pod) bool { return p.Failing }); {
 	case d.Set.Halted == set.Revision && (d.Set.Partition < set.Replicas || d.Ring.has(func(m Member) bool { return m.Ordinal >= d.Set.Partition })):
 		set.Partition = d.Set.Partition
-	// A rollback to the old chart would delete the controller, and leave the partition set.
-	case failing >= 0 && slices.ContainsFunc(d.Pods, func(p Pod) bool { return p.Ready() && !p.OldChart }):
+	case failing >= 0 && slices.ContainsFunc(d.Pods, Pod.Ready):
 		set.Partition = updated[failing].Ordinal
 	default:
 		return

@@ -65,7 +65,6 @@ type Pod struct {
 	IP         string
 	Revision   string
 	Failing    bool      // it has no machine, or its container cannot start or keeps exiting
-	OldChart   bool      // the chart of release 0.5 has made it
 	ReadySince time.Time // zero if it is not ready
 	DeletedAt  time.Time // zero if it is not terminating
 }

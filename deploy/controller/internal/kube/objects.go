@@ -97,7 +97,7 @@ func partitionOf(s *apps.StatefulSet) int {
 func podOf(p *core.Pod, ordinal int) decide.Pod {
 	pod := decide.Pod{
 		Ordinal: ordinal, UID: string(p.UID), IP: p.Status.PodIP, Revision: p.Labels[apps.StatefulSetRevisionLabel],
-		Failing: slices.ContainsFunc(p.Status.ContainerStatuses, fails), OldChart: p.Annotations["rondo/settings"] == "",
+		Failing: slices.ContainsFunc(p.Status.ContainerStatuses, fails),
 	}
 	for _, c := range p.Status.Conditions {
 		if c.Type == core.PodReady && c.Status == core.ConditionTrue {

@@ -1,4 +1,4 @@
-{{/* After --reuse-values from release 0.5, Helm does not read these defaults from values.yaml. */}}
+{{/* With --reuse-values, Helm keeps the defaults of the chart that was installed first, which may lack these values. */}}
 {{- define "rondo.defaults" -}}
 autoscaling: {enabled: false, minReplicas: 3, maxReplicas: 9, growAfterSeconds: 60, shrinkAfterSeconds: 600}
 dnsCacheSeconds: 30

@@ -8,14 +8,14 @@ metadata:
   annotations: {{ toJson . }}
   {{- end }}
 ---
-# The hooks read their own pod, and the controller's decisions in the StatefulSet. The stop hook of release 0.5 reads its scale.
+# The hooks read their own pod, and the controller's decisions in the StatefulSet.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}
   labels: {{ include "rondo.labels" . }}
 rules:
-- {apiGroups: [apps], resources: [statefulsets, statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
+- {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
 - {apiGroups: [""], resources: [pods], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

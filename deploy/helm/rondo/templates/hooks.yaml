@@ -7,9 +7,6 @@ metadata:
 data:
   admin.yml: |
     # With this empty file as --config, rondo admin takes the node's TLS settings from the pod's variables.
-  # Only pods of release 0.5 read this file. Later pods have their settings in the annotation rondo/settings.
-  {{- $live := lookup "v1" "ConfigMap" .Release.Namespace (print (include "rondo.name" .) "-hooks") }}
-  rondo.yml: | {{- dig "data" "rondo.yml" (toYaml (.Values.settings | default dict)) $live | trim | nindent 4 }}
   start: | {{- .Files.Get "hooks/start" | trim | nindent 4 }}
   stop: | {{- .Files.Get "hooks/stop" | trim | nindent 4 }}
   backup: | {{- .Files.Get "hooks/backup" | trim | nindent 4 }}
