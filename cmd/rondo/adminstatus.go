@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -89,24 +88,13 @@ func verdictStatus(v adminapi.Verdict) error {
 	return exitStatus(exitDegraded)
 }
 
-// ring asks the node for the ring. It adds the verdict, also to the JSON, if the node is of an older release.
+// ring asks the node for the ring.
 func (o *adminFlags) ring(ctx context.Context) (*adminapi.Ring, []byte, error) {
 	p, body, err := decode[adminapi.Ring](o.client().Get(ctx, "/admin/ring"))
-	switch {
-	case err != nil || p.Health.Verdict != "":
-		return p, body, err
-	case p.State == "":
+	if err == nil && p.State == "" {
 		return nil, nil, fmt.Errorf("--addr %s is no Rondo node: its answer describes no ring", o.addr)
 	}
-	p.Health = adminapi.Judge(p)
-	fields, _, err := decode[map[string]json.RawMessage](body, nil)
-	if err == nil {
-		(*fields)["health"], err = json.Marshal(p.Health)
-	}
-	if err == nil {
-		body, err = json.MarshalIndent(fields, "", "  ")
-	}
-	return p, append(body, '\n'), err
+	return p, body, err
 }
 
 // healthText shows the verdict with its reasons, and a next step that works from this terminal.

@@ -125,7 +125,7 @@ func (g *ringGoal) observe(p *adminapi.Ring) {
 }
 
 // afterCopying returns the stage that has followed the plan's copying: Reading, or Stable after an abort. It is not known from members
-// that run release 0.5 or have restarted since.
+// that have restarted since.
 func (g *ringGoal) afterCopying() (stage ring.Stage, known bool) {
 	first := ring.Epoch(g.from)
 	for epoch := first; ; epoch++ {

@@ -51,14 +51,8 @@ them: overwritten data uses disk space until then.`,
 
 // backUp starts a backup, and follows it to its end.
 func (o *adminFlags) backUp(ctx context.Context, req adminapi.BackupRequest) error {
-	name, path := req.Name, "/admin/backup"
-	if req.To != "" && req.To != adminapi.BackupLocal {
-		path = adminapi.BackupToPath
-	}
-	p, body, err := decode[adminapi.BackupStatus](o.client().Post(ctx, path, req))
-	if errors.Is(err, adminapi.ErrNoRoute) && path == adminapi.BackupToPath {
-		return fmt.Errorf("the node at --addr %s runs an older version, which cannot back up to a repository: upgrade all nodes first", o.addr)
-	}
+	name := req.Name
+	p, body, err := decode[adminapi.BackupStatus](o.client().Post(ctx, "/admin/backup", req))
 	if err == nil && p.ID != "" {
 		return o.followUpload(ctx, p, body)
 	}

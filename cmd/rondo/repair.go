@@ -57,7 +57,7 @@ const repairTries = 3
 
 // watchRepair shows how many repairs have ended, until all have.
 func (o *adminFlags) watchRepair(ctx context.Context, request adminapi.RepairRequest, all int) error {
-	query := url.Values{} // a node of release 0.5 ignores it, so all its partitions must be in sync
+	query := url.Values{}
 	for _, i := range request.Partitions {
 		query.Add("partition", strconv.Itoa(i))
 	}

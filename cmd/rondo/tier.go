@@ -79,7 +79,7 @@ func tierFault(n adminapi.NodeTier) string {
 	case n.Refusal != "":
 		return node + " refused the command: " + n.Refusal
 	case n.State == adminapi.TierUnknown:
-		return node + " does not answer. Start it if it is down, or upgrade it if it runs an older release"
+		return node + " does not answer. Start it if it is down"
 	case n.State == adminapi.TierUnreachable:
 		return node + " cannot reach its tier, and keeps trying: " + n.Cause
 	case n.State == adminapi.TierStuck:
@@ -93,11 +93,7 @@ func (o *adminFlags) postTier(ctx context.Context, path string, args []string) (
 	if slices.Contains(args, "") { // as from an unset shell variable
 		return nil, nil, errors.New("the node's name is empty: name a node, or leave the argument out for all nodes")
 	}
-	status, body, err := decode[adminapi.TierStatus](o.client().Post(ctx, path, adminapi.TierRequest{Node: cmp.Or(args...)}))
-	if errors.Is(err, adminapi.ErrNoRoute) {
-		err = fmt.Errorf("the node at --addr %s runs a release without tiered storage: ask an upgraded node", o.addr)
-	}
-	return status, body, err
+	return decode[adminapi.TierStatus](o.client().Post(ctx, path, adminapi.TierRequest{Node: cmp.Or(args...)}))
 }
 
 func newTierResume(p process) *cobra.Command {

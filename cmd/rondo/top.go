@@ -224,7 +224,7 @@ func (sc screen) draw(s *topSample, flags string) []string {
 	}
 	lines = append(append(lines, ""), sc.nodeTable(s.Nodes, nodeRows)...)
 	if slices.ContainsFunc(s.Nodes, func(n topNode) bool { return n.State == "up" && n.Stats == nil }) {
-		lines = append(lines, sc.wrap("A node that is up without figures is slow, or runs an older release.")...)
+		lines = append(lines, sc.wrap("A node that is up without figures is slow.")...)
 	}
 	if s.Activity == nil {
 		return sc.fit(append(append(lines, ""), sc.wrap("Hot keys and slow commands are not shown: "+s.ActivityError)...))
@@ -317,7 +317,7 @@ func nodeRow(n topNode) []string {
 	return slices.Concat([]string{n.Name, n.State}, rates, gauges)
 }
 
-// admissionText shows the wait for admission. A node of an older release has no such figure.
+// admissionText shows the wait for admission. A starting node has no such figure.
 func admissionText(a *adminapi.Admission) string {
 	switch {
 	case a == nil:

@@ -30,7 +30,7 @@ func TestTopFitsAnyScreenAndShowsNoControlCharacters(t *testing.T) {
 		screen
 		want []string
 	}{
-		{screen{}, []string{`node0 `, `P50`, `older release`, `"a\\x1b\[2J\\r\\n\\x9b\\xe2\\x80\\xaex+"\.\.\. \(500 bytes\)`, `total +760000 `}},
+		{screen{}, []string{`node0 `, `P50`, `is slow`, `"a\\x1b\[2J\\r\\n\\x9b\\xe2\\x80\\xaex+"\.\.\. \(500 bytes\)`, `total +760000 `}},
 		{screen{}, []string{` WAIT\n`, `node2 .* 2.5s\n`, `node3 .* 0\n`, `node4 .* -\n`}},
 		{screen{79, 23}, []string{`node20 +DOWN`, `node39 +up +39000 `, `more nodes`, `total +760000 `, `HOT KEY`, `SLOW COMMAND\n.*node0`}},
 		{screen{40, 60}, []string{`CMD/S +P99`, `1.50ms`, `--addr x`}},

@@ -88,7 +88,7 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	defer cancel()
 	r, err := c.send(ctx, http.MethodPost, path, text)
 	if err == nil && r.code == http.StatusNotFound {
-		return nil, noRouteError{fmt.Errorf("--addr %s: %s", c.Addr, strings.TrimSpace(string(r.body)))}
+		return nil, fmt.Errorf("--addr %s: %s", c.Addr, strings.TrimSpace(string(r.body)))
 	}
 	if err == nil && r.code != http.StatusOK {
 		return nil, &replyError{fmt.Errorf("--addr %s: %s", c.Addr, c.Suggest(strings.TrimSpace(string(r.body)))), r.failureCode()}
@@ -101,13 +101,6 @@ type SetupError struct{ error }
 
 // Unwrap returns the cause.
 func (e *SetupError) Unwrap() error { return e.error }
-
-// ErrNoRoute is what errors.Is finds if a node does not know the path of a POST, as a node of an older version may not.
-var ErrNoRoute = errors.New("no such route")
-
-type noRouteError struct{ error }
-
-func (noRouteError) Is(target error) bool { return target == ErrNoRoute }
 
 // reply is a node's answer to a request.
 type reply struct {
@@ -313,8 +306,6 @@ func (c Client) read(ctx context.Context, path string, body []byte, into any) er
 	switch r, err := c.send(ctx, http.MethodGet, path, body); {
 	case err != nil:
 		return err
-	case r.code == http.StatusNotFound:
-		return fmt.Errorf("--addr %s has no %s: it runs an older release of Rondo. Ask a node that is upgraded", c.Addr, path)
 	case r.code != http.StatusOK:
 		return fmt.Errorf("%.300s", strings.TrimSpace(string(r.body)))
 	default:

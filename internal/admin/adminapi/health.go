@@ -41,7 +41,7 @@ const (
 	runStatus = "rondo admin ring status"
 )
 
-// Judge returns the health of a ring. It is pure, and also judges the page of an older release, which has fewer facts.
+// Judge returns the health of a ring. It is pure.
 func Judge(p *Ring) Health {
 	j := judgement{p: p, Health: Health{Verdict: Healthy}}
 	if len(p.Members) == 0 {
@@ -280,12 +280,8 @@ func (j *judgement) copies() {
 	if c.Damaged > 0 {
 		j.find(Degraded, partitionsHave(c.Damaged)+" a copy with damaged rows, which are being fetched from other nodes.", "Follow the repair: rondo admin scrub --watch")
 	}
-	backlog := c.Backlog
-	if j.p.Self == "" { // an older release does not say why it keeps hints
-		backlog = c.Hinted
-	}
-	if backlog > 0 {
-		j.find(Degraded, partitionsHave(backlog)+" a copy that missed writes, which other nodes keep as hints.", "Wait until the hints are delivered: "+runWait)
+	if c.Backlog > 0 {
+		j.find(Degraded, partitionsHave(c.Backlog)+" a copy that missed writes, which other nodes keep as hints.", "Wait until the hints are delivered: "+runWait)
 	}
 	if c.Apart > 0 {
 		j.find(Degraded, partitionsHave(c.Apart)+" a copy that is behind until the next repair.", "Start the repair: rondo admin repair --watch")

@@ -164,8 +164,7 @@ func TestJudge(t *testing.T) {
 		"a mistyped replacement": {ringOf(3), func(p *Ring) { p.Waiting = []Member{{ID: "id9", Replaces: "x", ReplaceError: "no member"}} },
 			Degraded, false, "waits to replace x, but no member.", runStatus},
 
-		"an older node with hints":        {ringOf(3), func(p *Ring) { p.Self, p.Copies.Hinted = "", 1 }, Degraded, false, "missed writes", runWait},
-		"an older node without an answer": {ringOf(3), func(p *Ring) { p.Self, p.Copies.Silent = "", 1 }, Degraded, false, "1 of the live members did not answer", runList},
+		"a node without an answer": {ringOf(3), func(p *Ring) { p.Copies.Silent = 1 }, Degraded, false, "1 of the live members did not answer", runList},
 
 		"standalone":          {&Ring{State: StateStandalone}, nil, Healthy, true, "standalone", ""},
 		"standalone and full": {&Ring{State: StateStandalone, Local: &Member{Alive: true, Unwritable: "disk full"}}, nil, NoQuorum, false, "refuses writes", runWait},

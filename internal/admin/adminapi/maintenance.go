@@ -58,7 +58,7 @@ type BackupRequest struct {
 // BackupLocal as BackupRequest.To keeps the backup in the data directories, even if backup.to is set.
 const BackupLocal = "local"
 
-// BackupToPath is like /admin/backup for a POST. An older node lacks it, and so cannot ignore BackupRequest.To.
+// BackupToPath is like /admin/backup for a POST. Only the tool of release 0.8 calls it.
 const BackupToPath = "/admin/backup/to"
 
 // The stages of a backup on one node.
@@ -118,8 +118,6 @@ type BackupStatus struct {
 	To       string `json:"to,omitempty"`
 	ID       string `json:"id,omitempty"`
 	Finished bool   `json:"finished,omitempty"` // the repository has the record of the backup
-
-	Nameless int `json:"-"` // how many of Missing did answer, but without their id, as older versions do
 }
 
 // Advice is /admin/advise: the known facts, and the advice that follows from them within some limits.

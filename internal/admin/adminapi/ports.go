@@ -31,11 +31,11 @@ func (p Ports) Line() string { return fmt.Sprintf(portsFormat+"\r\n", p.ID, p.Ad
 type portKind uint8
 
 const (
-	otherPort portKind = iota // also a peer port, and the gossip port of an older release
+	otherPort portKind = iota // also a peer port
 	httpPort
 	gossipPort
 	rondoPort // a client port that has named the other ports
-	redisPort // Redis, an older release, or a node that refuses the connection
+	redisPort // Redis, or a node that refuses the connection
 )
 
 // probed is the result of asking a port what it is.

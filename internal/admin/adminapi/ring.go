@@ -49,7 +49,7 @@ type Node struct {
 	Queued      int     `json:"link_queued_bytes"`
 }
 
-// Description is what a node announces for people. Its fields are empty for a node of an older release.
+// Description is what a node announces for people.
 type Description struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
@@ -67,7 +67,7 @@ const (
 
 // Ring is /admin/ring.
 type Ring struct {
-	Health Health  `json:"health"`          // empty from a node of an older release: see Judge
+	Health Health  `json:"health"`          // see Judge
 	Self   string  `json:"self"`            // the id of the queried node
 	Local  *Member `json:"local,omitempty"` // the queried node, if there are no members
 

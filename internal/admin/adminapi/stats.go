@@ -47,11 +47,11 @@ type NodeStats struct {
 	// BackupProblem says in sentences why automatic backups or prunes fail or wait. Only the node that leads them has it.
 	BackupProblem string `json:"backup_problem,omitempty"`
 
-	Outboxes []Outbox `json:"outboxes,omitempty"` // one for each reader; none if the node is starting, or runs an older release
+	Outboxes []Outbox `json:"outboxes,omitempty"` // one for each reader; none if the node is starting
 
-	Backup *LastBackup `json:"backup,omitempty"` // nil if the node runs an older release
+	Backup *LastBackup `json:"backup,omitempty"`
 
-	Admission *Admission `json:"admission,omitempty"` // nil if the node is starting, or runs an older release
+	Admission *Admission `json:"admission,omitempty"` // nil if the node is starting
 }
 
 // Admission describes the commands that wait because the cluster is busy.

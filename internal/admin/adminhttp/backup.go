@@ -263,10 +263,8 @@ func (api *API) askBackup(req adminapi.BackupRequest) (adminapi.BackupStatus, er
 	told := map[string]bool{p.Nodes[0].Node: true}
 	for _, answer := range answers {
 		var line adminapi.NodeBackup
-		if json.Unmarshal(answer, &line) == nil && line.Node != "" { // else it is of a version without backups
+		if json.Unmarshal(answer, &line) == nil && line.Node != "" {
 			p.Nodes, told[line.Node] = append(p.Nodes, line), true
-		} else {
-			p.Nameless++
 		}
 	}
 	v := m.Gossip().View()

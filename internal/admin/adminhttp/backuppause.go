@@ -20,7 +20,7 @@ import (
 // The node that gets the admin command leads all members through these steps (docs/design/transactions.md). A step begins when every member
 // has done the step before.
 const (
-	stepProbe  = "probe"  // checks the repository, if there is one; a node of an older version does not confirm it
+	stepProbe  = "probe"  // checks the repository, if there is one
 	stepPause  = "pause"  // begins the backup, and pauses transactions
 	stepQuiet  = "quiet"  // waits until the rows of all transactions are stored
 	stepCopy   = "copy"   // fixes the content of the checkpoint, and copies no file
@@ -158,9 +158,6 @@ func stepError(p *adminapi.BackupStatus, step string, down []adminapi.NodeBackup
 		}
 	}
 	if i := slices.IndexFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Step != step }); i >= 0 {
-		if step == stepProbe {
-			return fmt.Errorf("node %s has an older version", p.Nodes[i].Node)
-		}
 		return fmt.Errorf("stopped by node %s: %s", p.Nodes[i].Node, p.Nodes[i].Error)
 	}
 	return nil

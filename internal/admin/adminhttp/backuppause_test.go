@@ -21,7 +21,7 @@ func TestPauseWhileAMemberIsDown(t *testing.T) {
 		}{
 			"no node reaches it":  {[]int{2, 2}, down, true},
 			"only a link is cut":  {[]int{2, 3}, down, false},
-			"an older release":    {[]int{2, 0}, down, false},
+			"it reaches no node":  {[]int{2, 0}, down, false},
 			"it has come back":    {[]int{3, 3, 3}, nil, false},
 			"another member dies": {[]int{2}, append(down, adminapi.NodeBackup{Node: "b"}), false},
 		} {

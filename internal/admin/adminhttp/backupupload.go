@@ -67,10 +67,6 @@ func (api *API) leadUpload(req adminapi.BackupRequest, extra bool) (p adminapi.B
 	if p, err = api.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe, Automatic: req.Automatic}); err != nil {
 		return p, err
 	}
-	if p.Nameless > 0 {
-		return p, errors.New("the backup has not begun: a node runs an older version, which cannot back up to a repository. " +
-			"Upgrade all nodes first: rondo admin ring status shows their versions")
-	}
 	record := api.newRecord(&p)
 	record.Extra = extra
 	repo, b, err := api.beginUpload(location, record)
@@ -163,8 +159,6 @@ func joinError(p *adminapi.BackupStatus, b repository.Backup) error {
 		switch l, answered := lineOf(p, member.HexID(m.Node)); {
 		case !answered:
 			why = "it did not check the repository in time. Check its log, and its mount or its way to S3"
-		case l.ID != b.ID:
-			why = "it runs an older version, which cannot back up to a repository. Upgrade it first"
 		case l.Error != "":
 			why = l.Error
 		default:

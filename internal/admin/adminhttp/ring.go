@@ -167,7 +167,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 	switch {
 	case !m.Alive:
 	case i < 0:
-		m.Silent = m.Silent || m.Version != "" // an older release has no stats
+		m.Silent = true
 	default:
 		n := &stats.Nodes[i]
 		// Damage that was repaired is no fault any more.

@@ -104,7 +104,7 @@ func gather[T any](api *API, q ask.Question, body []byte, own T, idOf func(T) st
 	return collate(own, bodies, members, idOf)
 }
 
-// collate decodes the answers of members. A node of an older version sends an empty answer, and counts as missing.
+// collate decodes the answers of members. A member with an empty answer counts as missing.
 func collate[T any](own T, bodies [][]byte, members []string, idOf func(T) string) (answers []T, missing []string) {
 	answers, missing = []T{own}, []string{}
 	answered := map[string]bool{idOf(own): true}

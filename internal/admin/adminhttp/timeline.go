@@ -17,7 +17,7 @@ import (
 const (
 	pointEvery = 30 * time.Second
 	keptPoints = int(time.Hour / pointEvery)
-	// timelineBody makes ask.Stats return a NodeTimeline. An older node ignores the body, and its answer reads as a timeline without points.
+	// timelineBody makes ask.Stats return a NodeTimeline.
 	timelineBody = "timeline"
 )
 

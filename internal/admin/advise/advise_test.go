@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	gib                      = 1 << 30
-	growWindow, shrinkWindow = 120_000, 270_000
+	gib                                  = 1 << 30
+	growWindow, shrinkWindow, fullWindow = 120_000, 270_000, 300_000
 )
 
 // usualMember stores 10 GiB of 100 and keeps a tenth of four cores busy.
@@ -25,7 +25,7 @@ func usualMember(i int) Member {
 		ID: fmt.Sprintf("%016x", i+1), Client: fmt.Sprintf("10.0.0.%d:6379", i+1), Weight: 1, Alive: true,
 		Usage: cluster.Usage{
 			DiskBytes: 10 * gib, FreeBytes: 91 * gib, ReserveBytes: 1 * gib, FileSystem: uint64(i + 1), Keys: 1000,
-			Machine: uint64(i + 1), MachineCores: 4, Cores: 4, WindowMillis: shrinkWindow, BusyMille: 100, PeakMille: 150, Operations: 100_000,
+			Machine: uint64(i + 1), MachineCores: 4, Cores: 4, WindowMillis: shrinkWindow, FullWindowMillis: fullWindow, BusyMille: 100, PeakMille: 150, Operations: 100_000,
 		},
 	}
 }

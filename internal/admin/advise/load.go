@@ -12,8 +12,6 @@ const (
 	// A node must have measured so many percent of its window before load adds a node, and before a node is removed.
 	// Whole samples may never quite fill a window.
 	growPercent, shrinkPercent = 40, 90
-	// fixedWindowMillis is the window in the facts of release 0.5, which name none.
-	fixedWindowMillis = 5 * 60 * 1000
 	// idleCores is about what a node uses without clients: for gossip, timers, probes and metrics.
 	idleCores = 0.04
 	// A hot partition has at least hotNodeShare of an average node's load, and hotFactor times an average partition's load.
@@ -38,7 +36,7 @@ func (m *Member) busy(by demand) float64 {
 
 // windowPart returns so many percent of the member's full window, in ms.
 func (m *Member) windowPart(percent uint64) uint64 {
-	return cmp.Or(m.FullWindowMillis, fixedWindowMillis) * percent / 100
+	return m.FullWindowMillis * percent / 100
 }
 
 // measured reports whether load was measured for long enough to add nodes.

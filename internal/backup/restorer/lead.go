@@ -116,7 +116,7 @@ func (r *Restorer) running() ([]ring.Member, *ring.Document) {
 	return nodes, d
 }
 
-const silentText = "the node is down, did not answer in time, or runs an older release"
+const silentText = "the node is down, or did not answer in time"
 
 // probe gives a stepProbe to all members, and returns why the restore cannot begin.
 func (r *Restorer) probe(o order) error {

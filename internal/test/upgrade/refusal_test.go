@@ -193,13 +193,3 @@ func TestTooOldNeighbour(t *testing.T) {
 	}
 	c.verifyAndWrite(c.start(2, last))
 }
-
-// A node of 0.2 would ignore --to, and keep its part of the backup on its own disk.
-func TestTooOldNodeGetsNoBackupToARepository(t *testing.T) {
-	n := harness.StartRondo(t, harness.Options{Binary: release02().binary(t)})
-	n.SetBinary("") // for the command only: the old server still runs
-	out, err := n.Run("admin", "backup", "monday", "--to", filepath.Join(t.TempDir(), "repository"))
-	if err == nil || !strings.Contains(err.Error(), "older version") {
-		t.Fatalf("%v\n%s", err, out)
-	}
-}

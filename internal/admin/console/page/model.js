@@ -72,7 +72,7 @@ export function conditionOf(node) {
   return ["good", "Up"];
 }
 
-export const versionOf = (node) => node.version || (node.alive ? "older release" : "unknown");
+export const versionOf = (node) => node.version || "unknown";
 
 // consoleOf returns the URL of another node's console, if this browser can be expected to reach it.
 export function consoleOf(node) {

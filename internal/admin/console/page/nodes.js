@@ -45,7 +45,7 @@ function nameCell(node, isSelected) {
       html("div", { class: "muted small" }, details.map((part, i) => [i > 0 && " · ", html("span", { class: "nowrap" }, part)]))));
 }
 
-// waitText is how long the oldest waiting command has waited for admission. A node of an older release has no such figure.
+// waitText is how long the oldest waiting command has waited for admission. A starting node has no such figure.
 const waitText = ({ waitMs }) => (waitMs === 0 ? "none" : format.micros(1000 * waitMs));
 
 // partitionsCell shows how many partitions a node owns, before and after the moves.
