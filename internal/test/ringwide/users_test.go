@@ -191,7 +191,7 @@ func TestMonitorsGetNoSecrets(t *testing.T) {
 		}
 	}
 	want(t, c, secret, "CONFIG", "GET", "gossip-key")
-	for _, section := range []string{"stats", "rondo", "all"} {
+	for _, section := range []string{"stats", "all"} {
 		if n := strings.Count(c.Do("INFO", section), "acl_access_denied_auth:"); n != 1 {
 			t.Errorf("INFO %s has the count of failed logins %d times", section, n)
 		}

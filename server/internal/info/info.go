@@ -54,7 +54,6 @@ func (r *Reporter) Info(req Request) resp.Value {
 	want := chooseSections(req.Sections)
 	chosen := slices.DeleteFunc(sections(), func(s section) bool { return !want(s) || req.InScript && s.title == "Ring" })
 	out := reply{Reporter: r, Request: req}
-	out.hasRondo = slices.ContainsFunc(chosen, func(s section) bool { return s.title == "Rondo" })
 	for _, s := range chosen {
 		out.Section(s.title)
 		s.write(&out)
@@ -67,7 +66,6 @@ type reply struct {
 	stats.InfoWriter
 	*Reporter
 	Request
-	hasRondo bool // the section Rondo is among them
 }
 
 // section is one section of INFO.

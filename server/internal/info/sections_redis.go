@@ -221,9 +221,11 @@ func (r *reply) stats() {
 	r.Int("total_writes_processed", run.writes)
 	r.Int("io_threaded_reads_processed", 0)
 	r.Int("io_threaded_writes_processed", 0)
-	if !r.hasRondo {
-		r.denials()
-	}
+	r.Int("acl_access_denied_auth", t.DeniedAuth.Load())
+	r.Int("acl_access_denied_cmd", t.DeniedCommand.Load())
+	r.Int("acl_access_denied_key", t.DeniedKey.Load())
+	r.Int("acl_access_denied_channel", t.DeniedChannel.Load())
+	r.Int("acl_access_denied_db", t.DeniedDatabase.Load())
 	r.Int("reply_buffer_shrinks", 0)
 	r.Int("reply_buffer_expands", 0)
 }

@@ -32,7 +32,6 @@ func (r *reply) rondo() {
 	r.Int("spanning_transaction_partitions", partitions)
 	r.Int("messages_lost", r.src.Hub.Lost())
 	r.admission()
-	r.denials()
 	r.Int("command_panics", r.src.Totals.Panics.Load())
 	r.Int("closed_protocol_error", r.src.Conns.Counters.Closed[conn.ProtocolError].Load())
 	r.Int("closed_query_buffer_limit", r.src.Conns.Counters.Closed[conn.QueryLimit].Load())
@@ -52,16 +51,6 @@ func (r *reply) admission() {
 	r.Int("admission_delay_ms", s.Delay.Milliseconds())
 	r.Int("admission_waiting_clients", int64(s.Waiting))
 	r.Int("admission_wait_ms", s.Wait.Milliseconds())
-}
-
-// denials shows the counts of the ACL. Redis 7.2 has them in the section Stats, and older programs for Rondo read them in the section
-// Rondo. A reply with both sections has them once, since a monitor may refuse a repeated field.
-func (r *reply) denials() {
-	r.Int("acl_access_denied_auth", r.src.Totals.DeniedAuth.Load())
-	r.Int("acl_access_denied_cmd", r.src.Totals.DeniedCommand.Load())
-	r.Int("acl_access_denied_key", r.src.Totals.DeniedKey.Load())
-	r.Int("acl_access_denied_channel", r.src.Totals.DeniedChannel.Load())
-	r.Int("acl_access_denied_db", r.src.Totals.DeniedDatabase.Load())
 }
 
 // ring describes the cluster as this node sees it.
