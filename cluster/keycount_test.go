@@ -170,8 +170,11 @@ func withoutSizes(t *testing.T, s *heldStore) {
 		if err := r.DecodeRow(row); err != nil {
 			t.Fatal(err)
 		}
-		old := r.WithoutSizes()
-		s.rows[key] = old.AppendRow(nil)
+		for i := range r.Summaries {
+			r.Summaries[i].Bytes = 0
+			r.Summaries[i].Partial = len(r.Packed) == 0
+		}
+		s.rows[key] = r.AppendRow(nil)
 	}
 }
 

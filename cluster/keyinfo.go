@@ -120,7 +120,6 @@ func (ki *keyInspector) inspect(to *KeyReport, key object.KeyRef, slot object.Sl
 	}
 	if to.Key = k; found {
 		to.Found, to.Bytes = true, int(to.Key.Row.Size(to.Key.Database).Total(len(own)))-len(own)
-		to.Key.Row = to.Key.Row.WithoutSizes() // the report may go to an older node
 		to.slim()
 	}
 	if to.Elements, to.Element, err = ki.elementsOf(own); err != nil {
@@ -132,7 +131,7 @@ func (ki *keyInspector) inspect(to *KeyReport, key object.KeyRef, slot object.Sl
 	return p.AwaitDurable()
 }
 
-// slim drops the bytes of the values. A sibling keeps its size in their place, where versions that do not know of it never look.
+// slim drops the bytes of the values. A sibling keeps its size in their place.
 func (r *KeyReport) slim() {
 	v := &r.Key.Row.Value
 	r.Text, v.Bytes, v.Unloaded = v.Len(), nil, 0

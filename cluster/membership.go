@@ -48,7 +48,9 @@ func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []sto
 }
 
 // AllHave reports whether every member has a feature level. See wire.CommonLevel.
-func (n *Node) AllHave(level wire.FeatureLevel) bool { return n.view.AllHave(level) }
+func (n *Node) AllHave(level wire.FeatureLevel) bool {
+	return n.view.CommonLevel == nil || n.view.CommonLevel() >= level
+}
 
 // UpgradeFinished reports whether this node may store and send forms that release 0.8 cannot read. See wire.CommonLevel.
 func (n *Node) UpgradeFinished() bool { return n.view.UpgradeFinished() }

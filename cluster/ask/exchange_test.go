@@ -43,7 +43,7 @@ func testQuestionsOnTheWire(t *testing.T) {
 		Scan: {1, "x"}, Counts: {2, "x"}, Key: {3, "x"}, Secret: {4, "x"}, Usage: {5, "x"}, Permission: {6, "x"}, Wait: {7, "x"}, WaitEnd: {8, "x"},
 		Round: {10, "x"}, Copies: {11, "x"}, Repair: {12, "x"}, Reachable: {13, "x"}, Scrub: {14, "x"}, Receipt: {15, "x"},
 		ScriptLoad: {9, "\x01x"}, ScriptSource: {9, "\x02x"}, ScriptFlush: {9, "\x03x"}, ScriptKill: {9, "\x04x"},
-		LibrariesPut: {9, "\x05x"}, LibrariesGet: {9, "\x06x"}, Backup: {9, "\x40x"}, Catalog: {9, "\x80x"},
+		Backup: {9, "\x40x"}, Catalog: {9, "\x80x"},
 	} {
 		var got encoded
 		e := loop(t.Context(), func(m *wire.Ask) { got = encoded{m.What, string(m.Body)} })

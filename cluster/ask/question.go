@@ -22,8 +22,7 @@ const (
 	Counts Question = 2
 	// Key: db u8 | slot u16 | name -> database's tombstone | found u8 | found: uvarint bytes | uvarint bytes of the value |
 	// uvarint len | row without values | uvarint elements | the latest's stamp | (for u64 | uvarint rows | uvarint bytes | stamp)*.
-	// A stamp is hlc u64 | node u64 | incarnation u64. In the row, each sibling has its size as a uvarint in the place of its value;
-	// older versions leave that place empty.
+	// A stamp is hlc u64 | node u64 | incarnation u64. In the row, each sibling has its size as a uvarint in the place of its value.
 	Key Question = 3
 	// Secret: -> K0 u64 | K1 u64, the cluster's hash secret. Only members get it.
 	Secret Question = 4
@@ -56,10 +55,8 @@ const (
 	ScriptFlush Question = nested | 3
 	// ScriptKill: -> one byte if a script was ended
 	ScriptKill Question = nested | 4
-	// LibrariesPut: all function libraries -> nothing. Only for nodes that have no catalog.
-	LibrariesPut Question = nested | 5
-	// LibrariesGet: -> all function libraries. Only for nodes that have no catalog.
-	LibrariesGet Question = nested | 6
+	// The numbers nested | 5 and nested | 6 are reserved: they copied function libraries.
+
 	// Page: the body of Scan | epoch u64 | began hlc u64 | (first slot u16 | end u16)* -> status u8 | next u64 | uvarint dead rows |
 	// (cursor u64 | version u64 | type u8 | uvarint len | name)*. Package keyspace defines the status. The ranges are
 	// slots to leave out.
@@ -76,7 +73,7 @@ const (
 	// Databases: -> (keys u64 | keys with an expiry u64)*, of the node's store, for each database
 	Databases Question = nested | 20
 	// SyncLog: (node u64)* -> node u64 | uptime in ns u64 | (ns u64)*, once the node has synced its log. The last numbers say how long
-	// ago each named node's last message came. An older node names no nodes, and answers without these numbers.
+	// ago each named node's last message came.
 	SyncLog Question = nested | 32
 	// Occupancy: -> epoch u64 | (databases u16)*, for each partition a bit for each database that may have keys
 	Occupancy Question = nested | 33
@@ -102,7 +99,7 @@ const (
 	DelayDeletes Question = nested | 82
 	// ExpiryDelay: ns u32, how long clients must wait for each expiry that they set. It gets no answer.
 	ExpiryDelay Question = nested | 83
-	// Probe: -> nothing, at once. An older node answers it too.
+	// Probe: -> nothing, at once.
 	Probe Question = nested | 84
 	// Clock: the asking node's vote -> the asked node's vote. A vote is wall ms u64 | present ms u64 | era u8 | confirmed u8.
 	Clock Question = nested | 90
@@ -119,7 +116,7 @@ const (
 	WaitYield Question = nested | 121
 	// WaitRest: the ID u64 of a Wait whose waiter was woken and has found nothing. It gets no answer.
 	WaitRest Question = nested | 122
-	// WaitServed: wake u8 | row key -> nothing, once the woken waiters of the key have their replies. An older node answers at once.
+	// WaitServed: wake u8 | row key -> nothing, once the woken waiters of the key have their replies.
 	WaitServed Question = nested | 123
 	// Uses: u64*, the uses of keys that package evict defines. It gets no answer.
 	Uses Question = nested | 124

@@ -74,10 +74,6 @@ type View struct {
 	Growth map[ring.NodeID]float64
 	// Address returns a member's present client address, for messages. nil: the address in the document is used.
 	Address func(*ring.Member) string
-	// Upgraded is ignored.
-	//
-	// Deprecated: Every member that gets a link can read ring.Document.Loading.
-	Upgraded bool
 }
 
 // Progress is this node's progress in copying and clearing. Epochs only increase.

@@ -32,7 +32,7 @@
 //	version u8 = 1 | flags u8: 1 leaving, 2 settled, 4 waiting, 8 * sickness, 64 disk full | incarnation u64 | epoch u64 | ring hash u64 | load u32 | weight u32
 //	client, forward, peer: each  n u8 | host (n bytes) | port u16     n = 0: the host before; n = 255: none, no port
 //	rack, dc:              each  n u8 | text
-//	keys:                  n u8 (at most 2) | n x fingerprint u32     sent empty, and ignored
+//	reserved:              n u8 (at most 2) | n x u32                 sent empty, and skipped
 //	unheard:               n u8 (at most 16) | n x node u64           up in memberlist, but the sender cannot talk to them
 //	lineage u64                                                       absent from older versions: none
 //	one-slot databases u16                                            the same

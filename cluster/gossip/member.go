@@ -70,11 +70,11 @@ func (d Doubt) String() string {
 type Meta struct {
 	Client  string // RESP, cluster port
 	Forward string // RESP, forwarding port
-	Replica string // RESP, cluster replica port. Older releases ignore it
+	Replica string // RESP, cluster replica port
 	Peer    string
 
-	NoClusterCommands bool  // Client is served like Forward. Older releases ignore it
-	Placement         uint8 // a founding.Placement, until the founder has voted. Older releases ignore it
+	NoClusterCommands bool  // Client is served like Forward
+	Placement         uint8 // a founding.Placement, until the founder has voted
 
 	Rack, DC string // at most 63 bytes each
 	Weight   uint32 // 0 is taken as 1
@@ -89,7 +89,7 @@ type Meta struct {
 	Sickness sickness.State // Update leaves it unchanged: see AnnounceSickness
 	DiskFull bool           // likewise: see AnnounceDiskFull
 
-	// Replaces names the member that a waiting node is to replace: by name, id or address. Older releases ignore it.
+	// Replaces names the member that a waiting node is to replace: by name, id or address.
 	// Other nodes may see a digest in place of a long text, so compare it with Refers.
 	Replaces string
 
@@ -97,7 +97,7 @@ type Meta struct {
 }
 
 // Description is the part of a Meta that is for people. A field that is invalid, or for which the meta bytes have no space, is not
-// announced. Older releases announce none.
+// announced.
 type Description struct {
 	Name, Version string // at most 63 bytes each
 	Admin         string // the admin port

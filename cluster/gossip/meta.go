@@ -33,7 +33,7 @@ const (
 	flagWaiting  = 4
 	flagReplaces = 128
 	flagFull     = 64
-	// sicknessShift places Meta.Sickness in the flags, where older releases ignore it.
+	// sicknessShift places Meta.Sickness in the flags.
 	sicknessShift = 3
 
 	// optionNoClusterCommands is in the byte of options, because the byte of flags is full.
@@ -50,8 +50,7 @@ type announcement struct {
 	Meta
 	incarnation object.Incarnation
 	leaving     bool
-	settled     bool     // it has joined another node, or another node has joined it
-	keys        []uint32 // fingerprints of gossip keys. Only commit c0c2524 sends any, and no release uses them
+	settled     bool // it has joined another node, or another node has joined it
 	unheard     []object.NodeID
 }
 
@@ -91,10 +90,7 @@ func (a *announcement) appendUncut(dst []byte) []byte {
 		dst, before = appendAddress(dst, addr, before)
 	}
 	dst = appendText(appendText(dst, a.Rack), a.DC)
-	dst = append(dst, byte(len(a.keys)))
-	for _, k := range a.keys {
-		dst = binary.BigEndian.AppendUint32(dst, k)
-	}
+	dst = append(dst, 0) // the reserved list
 	dst = append(dst, byte(len(a.unheard)))
 	for _, id := range a.unheard {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(id))
@@ -270,9 +266,7 @@ func parseAnnouncement(b []byte) (announcement, error) {
 	a.Epoch, a.RingHash, a.Load, a.Weight = r.Uint64(), r.Uint64(), r.Uint32(), r.Uint32()
 	a.Client, a.Forward, a.Peer = r.address(), r.address(), r.address()
 	a.Rack, a.DC = r.text(r.Uint8()), r.text(r.Uint8())
-	for range r.Uvarint(maxKeys) {
-		a.keys = append(a.keys, r.Uint32())
-	}
+	r.Take(4 * int(r.Uvarint(maxKeys))) // the reserved list
 	for range r.Uvarint(maxUnheard) {
 		id, n := object.NodeID(r.Uint64()), len(a.unheard)
 		r.Require(id != 0 && (n == 0 || id > a.unheard[n-1])) // ascending, so that no node is listed twice
@@ -429,9 +423,9 @@ func (a *announcement) fitted() announcement {
 		form, ok = a.formWithin(metaMax - leastListSpace)
 	}
 	if !ok {
-		form, _ = a.formWithin(metaMax - 4*len(a.keys))
+		form, _ = a.formWithin(metaMax)
 	}
-	room := max(metaMax-form.size()-4*len(a.keys), 0) / 8
+	room := max(metaMax-form.size(), 0) / 8
 	fitted.Meta, fitted.unheard = form, a.unheard[:min(len(a.unheard), room)]
 	return fitted
 }

@@ -19,7 +19,7 @@ func full() announcement {
 			Client: "redis.example.com:6379", Forward: "redis.example.com:7379", Peer: "[fd00::1]:16379",
 			Rack: "räck 1", DC: "dc", Weight: 3, Epoch: 1 << 40, RingHash: 1<<64 - 1, Lineage: 5, OneSlot: 1 << 15, Load: 999,
 		},
-		incarnation: 77, leaving: true, settled: true, keys: []uint32{1, 2}, unheard: []object.NodeID{3, 1 << 63},
+		incarnation: 77, leaving: true, settled: true, unheard: []object.NodeID{3, 1 << 63},
 	}
 }
 
@@ -63,9 +63,9 @@ func TestMetaRoundTrip(t *testing.T) {
 
 // Other nodes send the bytes of version 1, so these never change. New fields are added at the end.
 func TestMetaGolden(t *testing.T) {
-	a := announcement{Meta: Meta{Client: "n1:6379", Peer: "n1:16379", Rack: "r", Weight: 2, Epoch: 3, RingHash: 4, Lineage: 9, OneSlot: 6, Load: 5}, incarnation: 6, keys: []uint32{7}, unheard: []object.NodeID{8}}
+	a := announcement{Meta: Meta{Client: "n1:6379", Peer: "n1:16379", Rack: "r", Weight: 2, Epoch: 3, RingHash: 4, Lineage: 9, OneSlot: 6, Load: 5}, incarnation: 6, unheard: []object.NodeID{8}}
 	want := "0100" + "0000000000000006" + "0000000000000003" + "0000000000000004" + "00000005" + "00000002" +
-		"026e3118eb" + "ff" + "003ffb" + "0172" + "00" + "0100000007" + "010000000000000008" +
+		"026e3118eb" + "ff" + "003ffb" + "0172" + "00" + "00" + "010000000000000008" +
 		"0000000000000009" + "0006"
 	if got := fmt.Sprintf("%x", a.appendTo(nil)); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)

@@ -18,7 +18,7 @@ import (
 // levelState is the name in the store of the feature level that all members have reached.
 const levelState = "feature-level"
 
-// upgrade records the feature level that every member has, from level 4 on. A member cannot go back, since the other members refuse its
+// upgrade records the feature level that every member has, from level 8 on. A member cannot go back, since the other members refuse its
 // links. The record is durable, so a node that restarts while a member is down keeps the features of that level.
 //
 // Only raise finishes an upgrade, on members and on standalone nodes.
@@ -46,7 +46,7 @@ func (u *upgrade) record(level wire.FeatureLevel) []byte {
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(level))
 }
 
-// loadLevel reads the record. A damaged record counts as absent, and the next handshakes restore it.
+// loadLevel reads the record. A damaged record or a level below 8 counts as absent, and the next handshakes restore it.
 func (u *upgrade) loadLevel(store Store, log *slog.Logger, beforeFinish func() error) error {
 	u.store = store
 	u.log = log
@@ -92,7 +92,7 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 		return 0, nil
 	}
 	level := wire.FeatureLevel(binary.BigEndian.Uint16(b[8:]))
-	if level < wire.FeatureLevel4 {
+	if level < wire.FeatureLevel8 {
 		return 0, nil
 	}
 	return min(level, wire.OwnFeatureLevel), nil
@@ -103,7 +103,7 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if level < wire.FeatureLevel4 || level <= u.level() {
+	if level < wire.FeatureLevel8 || level <= u.level() {
 		return false, nil
 	}
 	if err := u.prepare(level); err != nil {
@@ -132,7 +132,7 @@ func (u *upgrade) checkLevel() {
 		return
 	}
 	self, _, _ := u.store.Identity()
-	lowest, vouched := wire.OwnFeatureLevel, wire.FeatureLevel0
+	lowest, vouched := wire.OwnFeatureLevel, wire.FeatureLevel(0)
 	for i := range view.Document.Members {
 		if id := object.NodeID(view.Document.Members[i].ID); id != self {
 			level, _ := links.FeatureLevel(id)

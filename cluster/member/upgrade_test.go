@@ -50,7 +50,7 @@ func (s *levelStore) SaveState(_ string, value []byte) error {
 func (s *levelStore) Sync() error { return nil }
 
 func TestRecordedLevelAfterARestore(t *testing.T) {
-	for recorded, want := range map[wire.FeatureLevel]wire.FeatureLevel{3: 0, 4: 4, 7: 7, 8: 8, 9: 9, 99: wire.OwnFeatureLevel} {
+	for recorded, want := range map[wire.FeatureLevel]wire.FeatureLevel{3: 0, 4: 0, 7: 0, 8: 8, 9: 9, 99: wire.OwnFeatureLevel} {
 		restored := &levelStore{id: 2, saved: (&upgrade{store: &levelStore{id: 1}}).record(recorded)}
 		var u upgrade
 		var finished bool

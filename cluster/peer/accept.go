@@ -107,7 +107,7 @@ func (l *Links) welcome(raw net.Conn) (*link, *half) {
 	}
 	w := welcome{
 		version: min(said.highest, wire.Version), node: l.self, inc: l.inc,
-		able: ableAll, status: l.guard.Status(said.from), levels: levels{said.level, l.required()}, claim: l.claim(),
+		status: l.guard.Status(said.from), levels: levels{said.level, l.required()}, claim: l.claim(),
 	}
 	if _, err := conn.Write(appendWelcome(nil, &w)); err != nil {
 		l.refuse(raw, nil, RefusedGarbage, uint64(said.from), err)
@@ -123,7 +123,7 @@ func (l *Links) welcome(raw net.Conn) (*link, *half) {
 func (l *Links) judge(in *half, h *hello) (*link, Refusal, error) {
 	k := (*l.links.Load())[h.from]
 	foreign := l.lineage().admits(h.cluster, k != nil && k.survivor.Load())
-	release := l.checkRelease(h.able, h.levels)
+	release := l.checkRelease(h.levels)
 	switch {
 	case h.highest < lowestVersion || h.lowest > wire.Version || h.lowest > h.highest:
 		return nil, RefusedVersion, fmt.Errorf("it speaks %d to %d, this node %d to %d", h.lowest, h.highest, lowestVersion, wire.Version)

@@ -22,15 +22,15 @@ var rewrite = flag.Bool("rewrite", false, "write the golden file anew")
 
 var sampleHello = hello{
 	lowest: 1, highest: 1, cluster: ClusterID{0xc0, 15: 0xcf}, from: 0xa1a2a3a4a5a6a7a8, to: 0xb1b2b3b4b5b6b7b8, inc: 0x0102030405060708,
-	able: ableOfC0c2524,
+	levels: levels{wire.FeatureLevel8, wire.FeatureLevel8}, claim: claim{proof: 0x3132333435363738, generation: 9},
 }
 
 // TestGolden: these bytes are permanent.
 func TestGolden(t *testing.T) {
 	var got bytes.Buffer
 	for _, frame := range [][]byte{
-		appendHello(nil, &sampleHello), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718, able: ableOfC0c2524}),
-		appendRefusal(nil, RefusedOlder, rollback.Status{}), appendBeat(nil, kindPing, 0x2122232425262728), appendBeat(nil, kindPong, 0x2122232425262728),
+		appendHello(nil, &sampleHello), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718, levels: levels{level: wire.FeatureLevel8}}),
+		appendRefusal(nil, RefusedLeft, rollback.Status{}), appendBeat(nil, kindPing, 0x2122232425262728), appendBeat(nil, kindPong, 0x2122232425262728),
 		(&cutter{rest: []byte("the frame of a message")}).append(nil),
 	} {
 		got.WriteString(hex.EncodeToString(frame) + "\n")
@@ -91,7 +91,7 @@ func closed(t testing.TB, conn net.Conn) {
 
 func greet(t testing.TB, conn net.Conn, change func(*hello)) (welcome, error) {
 	t.Helper()
-	h := hello{lowest: 1, highest: wire.Version, cluster: ours, from: 2, to: 1, inc: 5, able: ableAll, levels: ownLevels}
+	h := hello{lowest: 1, highest: wire.Version, cluster: ours, from: 2, to: 1, inc: 5, levels: ownLevels}
 	if change != nil {
 		change(&h)
 	}
@@ -126,7 +126,7 @@ func TestHello(t *testing.T) {
 		var refused *RefusedError
 		switch {
 		case c.reason == 0:
-			if err != nil || w != (welcome{version: wire.Version, node: 1, inc: 7, able: ableAll, levels: ownLevels}) {
+			if err != nil || w != (welcome{version: wire.Version, node: 1, inc: 7, levels: ownLevels}) {
 				t.Errorf("%+v, %v", w, err)
 			}
 		case !errors.As(err, &refused) || refused.Reason != c.reason:
@@ -147,7 +147,7 @@ func TestHello(t *testing.T) {
 
 func TestGarbageInsteadOfHello(t *testing.T) {
 	n, dial := victim(t, Limits{Handshake: 200 * time.Millisecond})
-	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableAll, levels: ownLevels})
+	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, levels: ownLevels})
 	bad := bytes.Clone(good)
 	bad[60] ^= 4
 	long := bytes.Clone(good)
@@ -318,7 +318,7 @@ func TestCrowd(t *testing.T) {
 }
 
 func FuzzAccept(f *testing.F) {
-	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, able: ableAll, levels: ownLevels})
+	good := appendHello(nil, &hello{lowest: 1, highest: 1, from: 2, to: 1, inc: 5, levels: ownLevels})
 	f.Add(good)
 	f.Add(append(bytes.Clone(good), appendBeat(nil, kindPing, 1)...))
 	f.Add(append(bytes.Clone(good), wire.AppendFrame(nil, request(1, 800, 9))...))

@@ -129,7 +129,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	}
 	h := hello{
 		lowest: lowestVersion, highest: wire.Version, cluster: k.cluster(), from: l.self, to: k.id, inc: l.inc,
-		able: ableAll, status: l.guard.Status(k.id), levels: levels{wire.OwnFeatureLevel, l.required()}, claim: l.claim(),
+		status: l.guard.Status(k.id), levels: levels{wire.OwnFeatureLevel, l.required()}, claim: l.claim(),
 	}
 	if _, err := conn.Write(appendHello(nil, &h)); err != nil {
 		return nil, fmt.Errorf("say hello: %w", err)
@@ -140,7 +140,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	}
 	w, err := decodeWelcome(kind, body)
 	out := &half{conn: conn, raw: raw, inc: w.inc, levels: w.levels, claim: w.claim, toldGeneration: h.generation}
-	switch release := l.checkRelease(w.able, w.levels); {
+	switch release := l.checkRelease(w.levels); {
 	case err != nil:
 		l.guard.Admit(k.id, w.status) // a refusal may say that this node is rolled back
 		return nil, err

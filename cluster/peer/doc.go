@@ -76,21 +76,19 @@
 //
 // # Handshake
 //
-//	0x40 hello    lowest u8 | highest u8 | cluster 16 bytes | from u64 | to u64 | incarnation u64 | able u16 | status ? | level u16 ?
-//	0x41 welcome  version u8 | node u64 | incarnation u64 | able u16 | status ? | level u16 ?
+//	0x40 hello    lowest u8 | highest u8 | cluster 16 bytes | from u64 | to u64 | incarnation u64 | 0xffff | status | level u16
+//	0x41 welcome  version u8 | node u64 | incarnation u64 | 0xffff | status | level u16
 //	0x44 refusal  reason u8 | status ?          the status comes with RefusedRollback
 //	0x46 status   status                        before each ping
-//	0x47 age      generation u64                before a ping, if it has changed; from level 8
+//	0x47 age      generation u64                before a ping, if it has changed
 //	0x42 ping     number u64
 //	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
 //	  flags       1 data is an S2 block
-//	  able        little-endian bits, which are all required. 32768 announces the status.
-//	              The welcome has the bits that both sides have
-//	  status      of package rollback. It is sent if able has its bit. In a hello or welcome, its members follow the level
-//	  level       wire.FeatureLevel, after the status; 0 if it is absent. The welcome has the lower level of the two sides
+//	  status      of package rollback. In a hello or welcome, its members follow the level
+//	  level       wire.FeatureLevel, after the status. The welcome has the lower level of the two sides
 //	  required    u16, after the members: the level below which the sender refuses peers; 0 if it is absent
-//	  claim       proof u64 | generation u64, after required; from level 8. Both are 0 if they are absent
+//	  claim       proof u64 | generation u64, after required. Both are 0 if they are absent
 //	  proof       the first bytes of HMAC-SHA-256(key, "rondo link <node> <incarnation>"), with the sender's numbers in 16 hex digits
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says

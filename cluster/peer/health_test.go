@@ -188,7 +188,7 @@ func TestPeerThatHangsUp(t *testing.T) {
 					return
 				}
 				if _, _, err := readGreeting(conn); err == nil {
-					_, _ = conn.Write(appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: ableAll, levels: ownLevels}))
+					_, _ = conn.Write(appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, levels: ownLevels}))
 				}
 				_ = conn.Close()
 			}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -22,22 +23,14 @@ const (
 	kindRefusal    = wire.KindTransport + 4
 	kindPiece      = wire.KindTransport + 5
 	kindStatus     = wire.KindTransport + 6
-	kindGeneration = wire.KindTransport + 7 // needs wire.FeatureLevel8
+	kindGeneration = wire.KindTransport + 7
 )
 
 // lowestVersion is the oldest version of frames that this node can read; wire.Version is the newest.
 const lowestVersion = 1
 
-// abilities are the additions to the protocol up to commit 010f5807, one bit each. The accepting side answers with the bits that both
-// sides have. All bits are used, so later additions raise wire.FeatureLevel instead.
-type abilities uint16
-
-const (
-	// ableAll is required of every peer. It is still announced, since release 0.8 requires it too.
-	ableAll abilities = 0xffff
-	// ableStatus says that a rollback.Status follows. A greeting without it is parsed too, so that its refusal can name the reason.
-	ableStatus abilities = 0x8000
-)
+// greetingMark follows the fixed fields of a greeting. Release 0.8 requires it. A greeting without it has level 0.
+const greetingMark = "\xff\xff"
 
 // maxGreeting bounds a frame of the handshake, in bytes.
 const maxGreeting = 512
@@ -50,13 +43,13 @@ const (
 	RefusedGarbage  Refusal = 1  // no hello came, or something else
 	RefusedCrowded  Refusal = 2  // too many connections were in their handshake
 	RefusedTLS      Refusal = 3  // the TLS handshake failed
-	RefusedVersion  Refusal = 4  // no common version of frames, or a required ability is missing
+	RefusedVersion  Refusal = 4  // no common version of frames, or no common feature level
 	RefusedCluster  Refusal = 5  // another cluster
 	RefusedSelf     Refusal = 6  // the node's own id
 	RefusedOther    Refusal = 7  // the hello names another node as its receiver
 	RefusedUnknown  Refusal = 8  // no member
 	RefusedIdentity Refusal = 9  // the certificate is of another node
-	RefusedOlder    Refusal = 10 // a newer incarnation of that node has been met; only release 0.7 sends it
+	_               Refusal = 10 // reserved
 	RefusedLeft     Refusal = 11 // the recovery of this cluster gave the node up
 	RefusedRollback Refusal = 12 // one of the two nodes runs from an old copy of its data directory
 	RefusedKey      Refusal = 13 // the two nodes have no key in common
@@ -75,7 +68,6 @@ var refusalTexts = [refusalEnd]string{
 	RefusedOther:    "meant for another node",
 	RefusedUnknown:  "not a member",
 	RefusedIdentity: "certificate of another node",
-	RefusedOlder:    "an older incarnation than one met before",
 	RefusedLeft:     "left behind when the ring was recovered: empty its data directory and start it with --join",
 	RefusedRollback: "one of the two nodes runs from an old copy of its data directory, and will stop",
 	RefusedKey:      "another gossip-key",
@@ -85,7 +77,7 @@ var refusalTexts = [refusalEnd]string{
 
 // String returns the reason, for people.
 func (r Refusal) String() string {
-	if r == 0 || r >= refusalEnd {
+	if r >= refusalEnd || refusalTexts[r] == "" {
 		return fmt.Sprintf("refusal %d", uint8(r))
 	}
 	return refusalTexts[r]
@@ -115,7 +107,6 @@ type hello struct {
 	cluster         ClusterID
 	from, to        object.NodeID
 	inc             object.Incarnation
-	able            abilities
 	status          rollback.Status
 	levels
 	claim
@@ -133,7 +124,7 @@ func appendHello(dst []byte, h *hello) []byte {
 	body = binary.BigEndian.AppendUint64(body, uint64(h.from))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.to))
 	body = binary.BigEndian.AppendUint64(body, uint64(h.inc))
-	return wire.AppendControl(dst, kindHello, appendAbilities(body, h.able, h.status, h.levels, h.claim))
+	return wire.AppendControl(dst, kindHello, appendEnd(body, h.status, h.levels, h.claim))
 }
 
 // decodeHello accepts longer bodies too: newer versions may send more fields.
@@ -146,7 +137,7 @@ func decodeHello(body []byte) (hello, error) {
 	h.to = object.NodeID(binary.BigEndian.Uint64(body[26:]))
 	h.inc = object.Incarnation(binary.BigEndian.Uint64(body[34:]))
 	var err error
-	h.able, h.status, h.levels, err = parseAbilities(body[helloLen:], &h.claim)
+	h.status, h.levels, err = parseEnd(body[helloLen:], &h.claim)
 	return h, err
 }
 
@@ -155,7 +146,6 @@ type welcome struct {
 	version byte // of all frames that follow
 	node    object.NodeID
 	inc     object.Incarnation
-	able    abilities // of both sides
 	status  rollback.Status
 	levels
 	claim
@@ -165,24 +155,18 @@ func appendWelcome(dst []byte, w *welcome) []byte {
 	body := append(make([]byte, 0, welcomeLen), w.version)
 	body = binary.BigEndian.AppendUint64(body, uint64(w.node))
 	body = binary.BigEndian.AppendUint64(body, uint64(w.inc))
-	return wire.AppendControl(dst, kindWelcome, appendAbilities(body, w.able, w.status, w.levels, w.claim))
+	return wire.AppendControl(dst, kindWelcome, appendEnd(body, w.status, w.levels, w.claim))
 }
 
 // noMembers is an empty list of rollback.Requirements. It is left out if nothing follows it.
 const noMembers = "\x00\x00"
 
-// appendAbilities appends the end of a greeting: the abilities, then the status and the level if the abilities announce a status.
-func appendAbilities(body []byte, able abilities, s rollback.Status, l levels, c claim) []byte {
-	body = binary.LittleEndian.AppendUint16(body, uint16(able))
-	if able&ableStatus == 0 {
-		return body
-	}
-	members := s.Members // they follow the level, since older releases expect the level at a fixed place
+// appendEnd appends the end of a greeting: the mark, the status, the levels and the claim.
+func appendEnd(body []byte, s rollback.Status, l levels, c claim) []byte {
+	body = append(body, greetingMark...)
+	members := s.Members // they follow the level, which has a fixed place
 	s.Members = ""
 	body = append(binary.BigEndian.AppendUint16(s.Append(body), uint16(l.level)), members...)
-	if l.level < wire.FeatureLevel8 {
-		c = claim{}
-	}
 	if l.required == 0 && c == (claim{}) {
 		return body
 	}
@@ -195,19 +179,17 @@ func appendAbilities(body []byte, able abilities, s rollback.Status, l levels, c
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(body, c.proof), c.generation)
 }
 
-// parseAbilities reads the end of a greeting. A greeting that ends after its fixed fields announces no abilities, and a greeting
-// that ends after its status announces level 0. The level is limited to that of this build.
-func parseAbilities(rest []byte, c *claim) (able abilities, s rollback.Status, l levels, err error) {
-	if len(rest) >= 2 {
-		able = abilities(binary.LittleEndian.Uint16(rest))
+// parseEnd reads the end of a greeting. A greeting without the mark or without a level has level 0, so that its refusal can name the
+// reason. The level is limited to that of this build.
+func parseEnd(end []byte, c *claim) (s rollback.Status, l levels, err error) {
+	rest, marked := bytes.CutPrefix(end, []byte(greetingMark))
+	if !marked {
+		return s, l, nil
 	}
-	if able&ableStatus == 0 {
-		return able, s, l, nil
+	if s, err = rollback.ParseStatus(rest); err != nil {
+		return s, l, fmt.Errorf("%w: %w", errGreeting, err)
 	}
-	if s, err = rollback.ParseStatus(rest[2:]); err != nil {
-		return able, s, l, fmt.Errorf("%w: %w", errGreeting, err)
-	}
-	if rest = rest[2+rollback.StatusLen:]; len(rest) >= 2 {
+	if rest = rest[rollback.StatusLen:]; len(rest) >= 2 {
 		l.level = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest)), wire.OwnFeatureLevel)
 		s.Members = rollback.ParseRequirements(rest[2:])
 	}
@@ -218,7 +200,7 @@ func parseAbilities(rest []byte, c *claim) (able abilities, s rollback.Status, l
 	if at += 2; len(rest) >= at+claimLen {
 		*c = claim{binary.BigEndian.Uint64(rest[at:]), binary.BigEndian.Uint64(rest[at+8:])}
 	}
-	return able, s, l, nil
+	return s, l, nil
 }
 
 // decodeWelcome returns the answer to a hello, or a *RefusedError. With RefusedRollback the welcome has the peer's status.
@@ -233,10 +215,10 @@ func decodeWelcome(k wire.Kind, body []byte) (welcome, error) {
 		return welcome{}, fmt.Errorf("%w: %s of %d bytes instead of a welcome", errGreeting, k, len(body))
 	}
 	var c claim
-	able, status, levels, err := parseAbilities(body[welcomeLen:], &c)
+	status, levels, err := parseEnd(body[welcomeLen:], &c)
 	return welcome{
 		version: body[0], node: object.NodeID(binary.BigEndian.Uint64(body[1:])), inc: object.Incarnation(binary.BigEndian.Uint64(body[9:])),
-		able: able, status: status, levels: levels, claim: c,
+		status: status, levels: levels, claim: c,
 	}, err
 }
 
@@ -305,7 +287,7 @@ func (k *link) receiveStatus(body []byte) error {
 func (l *Links) FeatureLevel(id object.NodeID) (level wire.FeatureLevel, known bool) {
 	k := (*l.links.Load())[id]
 	if k == nil || !k.greeted.Load() {
-		return wire.FeatureLevel0, false
+		return 0, false
 	}
 	return wire.FeatureLevel(k.level.Load()), true
 }
@@ -315,7 +297,7 @@ func (l *Links) RequiredBy(id object.NodeID) wire.FeatureLevel {
 	if k := (*l.links.Load())[id]; k != nil {
 		return wire.FeatureLevel(k.required.Load())
 	}
-	return wire.FeatureLevel0
+	return 0
 }
 
 // TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.
@@ -330,7 +312,7 @@ func (l *Links) Unfinished(id object.NodeID) bool {
 	return k != nil && k.unfinished.Load()
 }
 
-// The reasons for refusing a peer because of its release. docs/design/network.md#older-releases has the rules.
+// The reasons for refusing a peer because of its release. docs/design/network.md#feature-levels has the rules.
 var (
 	// ErrTooOld refuses a peer of a release before 0.8.
 	ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade that node. " +
@@ -343,9 +325,9 @@ var (
 )
 
 // checkRelease returns why a peer with this greeting gets no link; nil if it gets one.
-func (l *Links) checkRelease(able abilities, peer levels) error {
+func (l *Links) checkRelease(peer levels) error {
 	switch {
-	case able != ableAll || peer.level < wire.FeatureLevel8:
+	case peer.level < wire.FeatureLevel8:
 		return ErrTooOld
 	case l.outdated(peer.level):
 		return errOutdated

@@ -132,19 +132,16 @@ func TestHelloWithoutStatus(t *testing.T) {
 		t.Cleanup(func() { _ = conn.Close() })
 		return greet(t, conn, change)
 	}
-	w, err := say(func(h *hello) { h.able = ableAll &^ ableStatus })
+	w, err := say(func(h *hello) { h.levels = levels{} })
 	if refused := (*RefusedError)(nil); !errors.As(err, &refused) || refused.Reason != RefusedVersion || w.status != (rollback.Status{}) {
 		t.Errorf("without a status: %+v, %v", w, err)
 	}
 	old := guardAt(100, 100).Status(1)
-	w, err = say(func(h *hello) { h.able, h.status = ableAll, old })
+	w, err = say(func(h *hello) { h.status = old })
 	if refused := (*RefusedError)(nil); !errors.As(err, &refused) || refused.Reason != RefusedRollback || w.status.Latest.Time != 200 {
 		t.Errorf("with an old status: %+v, %v", w, err)
 	}
 }
-
-// ableOfC0c2524 are the abilities of commit c0c2524.
-const ableOfC0c2524 abilities = 1023
 
 // The hellos of releases before commit 010f5807 are refused with a reason that those releases can read.
 func TestHelloOfTooOldRelease(t *testing.T) {
@@ -173,7 +170,7 @@ func TestLaterFeatureLevel(t *testing.T) {
 	if _, known := n.links.FeatureLevel(2); known {
 		t.Fatal("the level is known before a handshake")
 	}
-	_, body, err := wire.Control(appendHello(nil, &hello{lowest: 1, highest: 1, cluster: ours, from: 2, to: 1, inc: 5, able: ableAll}))
+	_, body, err := wire.Control(appendHello(nil, &hello{lowest: 1, highest: 1, cluster: ours, from: 2, to: 1, inc: 5}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,15 +218,15 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 	}{
 		{"0.3", 0, ErrTooOld},
 		{"0.4-finished", 0, ErrTooOld},
-		{"0.4-finished", wire.FeatureLevel4, ErrTooOld},
+		{"0.4-finished", 4, ErrTooOld},
 		{"0.5-finished", 0, ErrTooOld},
-		{"0.5-finished", wire.FeatureLevel5, ErrTooOld},
+		{"0.5-finished", 5, ErrTooOld},
 		{"0.6-finished", 0, ErrTooOld},
-		{"0.6-finished", wire.FeatureLevel6, ErrTooOld},
+		{"0.6-finished", 6, ErrTooOld},
 		{"0.7-finished", 0, ErrTooOld},
-		{"0.7-finished", wire.FeatureLevel7, ErrTooOld},
+		{"0.7-finished", 7, ErrTooOld},
 		{"0.8-without-record", 0, ErrUnfinished},
-		{"0.8-with-level-7", wire.FeatureLevel7, ErrUnfinished},
+		{"0.8-with-level-7", 7, ErrUnfinished},
 		{"0.8-without-record", wire.FeatureLevel8, nil},
 		{"0.8-with-level-7", wire.FeatureLevel8, nil},
 		{"0.8-finished", 0, nil},
@@ -283,7 +280,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 			t.Cleanup(func() { _ = conn.Close() })
 			_, body, err := readGreeting(conn)
 			// A higher level than the recorded one would make an unfinished peer cut its links to older members.
-			if h, bad := decodeHello(body); err != nil || bad != nil || h.able != ableAll || h.levels != (levels{wire.OwnFeatureLevel, c.required}) {
+			if h, bad := decodeHello(body); err != nil || bad != nil || h.levels != (levels{wire.OwnFeatureLevel, c.required}) {
 				t.Fatalf("the hello is %+v: %v, %v", h, err, bad)
 			}
 			write(t, conn, recordedGreeting(t, c.release+" welcome"))
@@ -306,12 +303,12 @@ func (l logLines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// A peer whose welcome lacks a required ability gets no link until it is upgraded.
+// A peer whose welcome has too low a level gets no link until it is upgraded.
 func TestWelcomeOfTooOldRelease(t *testing.T) {
 	far := listen(t)
 	n := newNode(t, Options{Self: 1, Listener: listen(t)})
 	n.links.SetPeers([]Peer{{ID: 2, Addr: far.Addr().String()}})
-	for _, able := range []abilities{0xff, ableOfC0c2524, ableAll &^ 0x4000, ableAll} {
+	for _, level := range []wire.FeatureLevel{0, 7, wire.OwnFeatureLevel} {
 		conn, err := far.Accept()
 		if err != nil {
 			t.Fatal(err)
@@ -321,13 +318,13 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 		if err != nil || kind != kindHello || len(body) != helloLen+2+rollback.StatusLen+2 {
 			t.Fatalf("%s of %d bytes: %v", kind, len(body), err)
 		}
-		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: able, levels: ownLevels}))
-		old := able != ableAll
+		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, levels: levels{level: level}}))
+		old := level < wire.FeatureLevel8
 		for n.links.TooOld(2) != old {
 			<-time.After(time.Millisecond) // until the welcome was read
 		}
 		if sent := n.links.Send(2, &wire.Notice{What: 1}); sent == old {
-			t.Errorf("abilities %d: sent %v", able, sent)
+			t.Errorf("level %d: sent %v", level, sent)
 		}
 	}
 }
@@ -335,8 +332,8 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 // The required level follows the list of members, which a greeting without that level leaves out if it is empty.
 func TestRequiredLevelInGreetings(t *testing.T) {
 	for _, members := range []rollback.Requirements{"", rollback.ParseRequirements(append([]byte{0, 1}, make([]byte, 100)...))} {
-		for _, sent := range []levels{{wire.FeatureLevel3, 0}, {wire.FeatureLevel4, wire.FeatureLevel3}} {
-			_, status, got, err := parseAbilities(appendAbilities(nil, ableAll, rollback.Status{Members: members}, sent, claim{}), new(claim))
+		for _, sent := range []levels{{wire.FeatureLevel8, 0}, {wire.FeatureLevel9, wire.FeatureLevel8}} {
+			status, got, err := parseEnd(appendEnd(nil, rollback.Status{Members: members}, sent, claim{}), new(claim))
 			if err != nil || got != sent || status.Members != members {
 				t.Errorf("%v with the members %q arrives as %v with %q: %v", sent, members, got, status.Members, err)
 			}

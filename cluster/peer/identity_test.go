@@ -137,7 +137,7 @@ func TestImpostors(t *testing.T) {
 					s.NextProtos = []string{protocol}
 					conn = tls.Server(conn, s)
 				}
-				_, _ = conn.Write(appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, able: ableAll, levels: ownLevels}))
+				_, _ = conn.Write(appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, levels: ownLevels}))
 				_, _, _ = readGreeting(conn)
 			}()
 			k := newLink(victim.links, Peer{ID: 2, Addr: trap.Addr().String()})

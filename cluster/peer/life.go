@@ -7,11 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// claim tells a node from a copy of its data directory. Greetings below level 8 have none.
+// claim tells a node from a copy of its data directory.
 type claim struct {
 	proof      uint64 // that the sender has the cluster's key; 0: it has no key
 	generation uint64 // see Options.Generation
@@ -35,9 +34,9 @@ func (l *Links) claim() claim {
 	return c
 }
 
-// sharesKey reports whether the node at the other end of h has a key of this node. Release 0.7 cannot prove that.
+// sharesKey reports whether the node at the other end of h has a key of this node.
 func (l *Links) sharesKey(id object.NodeID, h *half) bool {
-	if h.level < wire.FeatureLevel8 || len(l.keys) == 0 {
+	if len(l.keys) == 0 {
 		return h.proof == 0
 	}
 	return slices.ContainsFunc(l.keys, func(key []byte) bool { return proofOf(key, id, h.inc) == h.proof })
@@ -99,7 +98,7 @@ func (k *link) meetLocked(h *half) (stale []*half) {
 
 // sendGenerationLocked queues this node's generation if it has changed. REQUIRES: there is a connection out.
 func (k *link) sendGenerationLocked() {
-	if g := k.links.generation(); g != k.out.toldGeneration && k.out.level >= wire.FeatureLevel8 {
+	if g := k.links.generation(); g != k.out.toldGeneration {
 		k.out.toldGeneration = g
 		k.queue.control(kindGeneration, beat(g))
 	}

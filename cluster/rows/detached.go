@@ -78,7 +78,7 @@ func AttachString(r Reader, key []byte, row *object.KeyRow) error {
 // detaches reports whether a loaded string gets a string row.
 func (o *Options) detaches(r *object.KeyRow) bool {
 	n := len(r.Value.Bytes)
-	return n > InlineBytes(o.StringBytes, r) && n <= math.MaxInt32 && r.Siblings == nil && o.MayDetach != nil && o.MayDetach()
+	return n > InlineBytes(o.StringBytes, r) && o.StringBytes > 0 && n <= math.MaxInt32 && r.Siblings == nil
 }
 
 // putKeyRow adds the key row to the batch, and keeps the string row in step with it. It returns buf, and the key row's engine key.

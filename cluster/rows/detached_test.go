@@ -9,7 +9,7 @@ import (
 )
 
 func detachingHost(t *testing.T, standalone bool) *testHost {
-	return newTestHost(t, standalone, Options{StringBytes: 4, MinGap: DefaultMinGap, MayDetach: func() bool { return true }})
+	return newTestHost(t, standalone, Options{StringBytes: 4, MinGap: DefaultMinGap})
 }
 
 func (h *testHost) change(fill func(*object.Mutation)) {
@@ -77,7 +77,7 @@ func TestWrongStringRowIsCorruption(t *testing.T) {
 // A string with an expiry is detached much earlier. It is then loaded unless the operation says that it needs no string.
 func TestRenewedStringIsStoredOnce(t *testing.T) {
 	const value, future = "a session", 1 << 41
-	h := newTestHost(t, false, Options{StringBytes: 64, MinGap: DefaultMinGap, MayDetach: func() bool { return true }})
+	h := newTestHost(t, false, Options{StringBytes: 64, MinGap: DefaultMinGap})
 	if h.change(setTo(value)); h.stringRow() >= 0 {
 		t.Fatal("a short string without an expiry is detached")
 	}

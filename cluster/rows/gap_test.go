@@ -117,7 +117,7 @@ func TestPicksFromAnEmptiedKey(t *testing.T) {
 		c.add(n)
 	}
 	picks := func() []int {
-		return c.live(object.ElementRef{Sample: &object.Sample{Kind: c.kind, Pick: true, Most: 1, Dead: true}})
+		return c.live(object.ElementRef{Sample: &object.Sample{Kind: c.kind, Pick: true, Most: 1}})
 	}
 	for n := range 999 {
 		c.remove(n)

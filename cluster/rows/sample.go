@@ -42,9 +42,7 @@ func (key Key) loadSample(s *Scratch, sample *object.Sample) error {
 	if err := key.Count(); err != nil {
 		return err
 	}
-	// An emptied set may have any number of tombstones, and workers keep popping from it.
-	emptied := sample.Pick && sample.Dead && k.Alive() == 0 && k.Row.HasElements
-	if k.AllElements || k.Row.Packed != nil || !emptied && (!key.isLong() || k.Alive() <= 2*sample.Most) {
+	if k.AllElements || k.Row.Packed != nil || !key.isLong() || k.Alive() <= 2*sample.Most {
 		return key.loadInPlaceOf(sample)
 	}
 	if k.Count(sample.Kind) == 0 || sample.Cursor >= object.HashEnd {
@@ -71,7 +69,7 @@ func (key Key) loadInPlaceOf(sample *object.Sample) error {
 	if key.state.AllElements {
 		return nil
 	}
-	return key.loadWhole(!sample.Dead)
+	return key.loadWhole(true)
 }
 
 func (key Key) loadPicks(s *Scratch, sample *object.Sample, w *elementcache.Window) error {
@@ -136,7 +134,7 @@ func fixPicks(rs *object.ReadSet, keys []object.KeyState) {
 			return true
 		}
 		if named = append(named, object.ElementRef{Key: e.Key, Count: true}); keys[e.Key].AllElements {
-			named = append(named, object.ElementRef{Key: e.Key, Long: !e.Sample.Dead, InView: true})
+			named = append(named, object.ElementRef{Key: e.Key, Long: true, InView: true})
 		}
 		return true
 	})

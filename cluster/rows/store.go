@@ -61,11 +61,9 @@ type Options struct {
 	KeepsSiblings func(name []byte) bool
 	// PackBytes is how many bytes the elements of a key may take inside its key row.
 	PackBytes int
-	// StringBytes is how many bytes a string may take inside its key row. A longer string is detached, if MayDetach allows it.
+	// StringBytes is how many bytes a string may take inside its key row. A longer string is detached. 0 detaches no string.
 	// A string with an expiry is detached earlier: see InlineBytes.
 	StringBytes int
-	// MayDetach reports whether every node can read a detached string; nil: none can.
-	MayDetach func() bool
 	// TellRecent is the number of elements from which replicas that differ send each other recent changes instead of all elements.
 	TellRecent int
 	// RankBlock is the least number of elements in a block of an index.

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// KindBatch is the kind of a frame with several short messages. It needs FeatureLevel6. A Decoder reads such a frame, and Decode refuses it.
+// KindBatch is the kind of a frame with several short messages. A Decoder reads such a frame, and Decode refuses it.
 const KindBatch Kind = KindTransport - 1
 
 const (

@@ -68,6 +68,7 @@ func TestUnknownValues(t *testing.T) {
 		want  error
 	}{
 		{"kind 0", frameOf(0, 0, 0), ErrUnknown},
+		{"the reserved kind", frameOf(reservedKind, 0, 0), ErrUnknown},
 		{"the next kind", frameOf(kindEnd, 0, 0), ErrUnknown},
 		{"a kind of the transport", frameOf(0x40, 0, 0), ErrUnknown},
 		{"frame flag", frameOf(KindWriteReply, 2, 0, 0, 0), ErrUnknown},
@@ -236,7 +237,7 @@ func TestNames(t *testing.T) {
 		seen[s] = true
 	}
 	for k := range kindEnd + 1 {
-		name(k.String(), k >= KindRead && k < kindEnd)
+		name(k.String(), k >= KindRead && k < kindEnd && k != reservedKind)
 	}
 	for s := range statusEnd + 1 {
 		name(s.String(), s < statusEnd)

@@ -14,7 +14,7 @@ import (
 // exist, and every row passed its own checksum and has no local fields. There are no two frames of one message but by
 // compression.
 //
-// With ErrRow it returns an Envelope without its damaged parts. With any other error or kind, the message is nil.
+// With an error, the message is nil.
 func Decode(frame []byte) (Message, error) {
 	flags, body, err := unseal(frame)
 	if err != nil {
@@ -37,9 +37,6 @@ func decodeUnsealed(frame []byte, flags byte, body []byte) (_ Message, err error
 	var h Header
 	h.read(frame[atHeader:])
 	r := reader{Reader: codec.NewReader(body, ErrMalformed)}
-	if kind == KindEnvelope {
-		return decodeEnvelope(r, h)
-	}
 	m, err := kinds[kind].decode(r, h)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s of %d bytes", err, kind, len(frame))

@@ -20,7 +20,7 @@
 //	Recall    the leader of a register, or a new owner        the owners: their receipts
 //
 // ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted, MultiReadReply, MultiStepReply and Recalled answer them.
-// No node sends an Envelope. Remind has no reply. Ring carries messages about the ring itself, and
+// Remind has no reply. Ring carries messages about the ring itself, and
 // Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
 // A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
 // missing reply says nothing, and a repeated Write does no harm, since rows merge.
@@ -149,9 +149,6 @@
 //	MultiStepReply  status u8 | n results
 //	  result    flags u8 (1 done, 2 first, 4 crowded, 8 has carried) | carried ? | n
 //	            | if n is not 0: token u64 | lender stamp | disowned hlc u64 | n digests u64 | n lent keys, each bytes
-//	Envelope    first budget u32 | n parts
-//	  part      kind u8 | flags u8 | partition u16 | id u64 | epoch u64 ? | hlc u64 ? | asker u64 ? | budget u32 ? | length u16 | body
-//	  flags     1, 2, 4 and 8 announce these four fields. A missing field is that of the previous part, or 0 in the first part
 //	Recall      origin | born hlc u64
 //	Recalled    status u8 | found u8 | horizon hlc u64 | body to the end
 //	row         shape u8 | db u8 | name bytes ? | sub bytes ? | row bytes
@@ -171,7 +168,7 @@
 //
 // Package object encodes refs and lent keys: see object.AppendRef and object.AppendLent.
 //
-// A body longer than 4 KiB is packed, as an S2 block, when that saves at least an eighth of it. An Envelope is sent unpacked. The checksum is of the packed
+// A body longer than 4 KiB is packed, as an S2 block, when that saves at least an eighth of it. The checksum is of the packed
 // bytes. A packed body of n bytes may hold 256 KiB + 256 n bytes, and never more than MaxFrame; this is checked before memory is
 // taken for it. What packs even better is sent as it is.
 //

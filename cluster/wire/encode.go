@@ -22,9 +22,6 @@ func (e *Encoder) AppendFrame(dst []byte, m Message) ([]byte, error) {
 	}
 	start := len(dst)
 	dst = appendPlain(slices.Grow(dst, size), m)
-	if m.Kind() == KindEnvelope { // its parts are short, and would not be compressed alone
-		return seal(dst, start, 0), nil
-	}
 	flags := byte(0)
 	if packed, ok := e.pack(dst[start+headLen:]); ok {
 		dst = append(dst[:start+headLen], packed...)

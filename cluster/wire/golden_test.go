@@ -73,7 +73,6 @@ func samples() []sample {
 		{"multi-step reply", &MultiStepReply{Header: reply, Results: []SlotResult{
 			{Done: true, First: true, Token: 4, Lender: sampleStamp(2), Disowned: 6, Keys: [][]byte{[]byte("lent")}, Digests: []uint64{7}}, {Done: true}, {},
 		}}},
-		{"envelope", NewEnvelope([]Message{&Remind{Header: sampleHead}, &Remind{Header: sampleHead}, &ReadReply{Header: reply, Same: []byte{1}}})},
 		{"read with a sum", &Read{Header: sampleHead, Slot: 5, Keys: []KeyRead{{Ref: object.KeyRef{Name: name}, Sum: 7, Witness: []byte("\x01f")}}}},
 		{"read reply, dissents", &ReadReply{Header: reply, Same: []byte{3}, Dissents: []Dissent{{Witness: []byte("\x01f")}, {Key: 1, Empty: true}}}},
 		{"read reply, same", &ReadReply{Header: reply, Same: []byte{1}}},
@@ -181,7 +180,7 @@ func TestGolden(t *testing.T) {
 			t.Errorf("%s: %+v became %+v %v", s.name, s.message, got, err)
 		}
 	}
-	if len(seen) != int(kindEnd)-1 {
+	if len(seen) != int(kindEnd)-2 { // all except 0 and reservedKind
 		t.Errorf("samples of %d kinds", len(seen))
 	}
 	if want := golden(t, "frames.txt", []byte(b.String())); b.String() != string(want) {

@@ -33,7 +33,7 @@ const (
 	KindRecall       Kind = 20
 	KindRecalled     Kind = 21
 
-	KindEnvelope       Kind = 22
+	_                  Kind = 22 // reserved: it was an envelope of several messages
 	KindMultiRead      Kind = 23
 	KindMultiReadReply Kind = 24
 	KindMultiStep      Kind = 25
@@ -120,7 +120,6 @@ var kinds = [...]kindInfo{
 
 	KindMultiReadReply: {name: "MultiReadReply", decode: decodeMultiReadReply},
 	KindMultiStepReply: {name: "MultiStepReply", decode: decodeMultiStepReply},
-	KindEnvelope:       {name: "Envelope"}, // decodeEnvelope uses this table
 }
 
 func (k Kind) known() bool { return int(k) < len(kinds) && kinds[k].name != "" }

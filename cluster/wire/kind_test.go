@@ -5,6 +5,9 @@ import "testing"
 // kindEnd is one past the last kind.
 const kindEnd = Kind(len(kinds))
 
+// reservedKind belongs to no message.
+const reservedKind Kind = 22
+
 // Each request is refused with its own kind of reply, and only requests about keys have a slot.
 func TestRequests(t *testing.T) {
 	replies := map[Kind]Kind{

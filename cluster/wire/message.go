@@ -70,7 +70,7 @@ const (
 	// StatusLocked: the node's rows do not count, because of a transaction or a higher ballot. See Guard. The rows of a Write are stored,
 	// unless it is tentative.
 	StatusLocked
-	// StatusUnreachable: like StatusUnable, because the row is in a storage tier that does not answer. It needs feature level 3.
+	// StatusUnreachable: like StatusUnable, because the row is in a storage tier that does not answer.
 	StatusUnreachable
 	statusEnd // one past the last
 )

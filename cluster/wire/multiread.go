@@ -20,7 +20,7 @@ type SlotRead struct {
 	// States asks for the keys themselves, beside their digest.
 	States bool
 	Keys   []object.KeyRef
-	// Elements is nil, or has for each key the few elements to read, as object.AppendRef encodes them. They need FeatureLevel5.
+	// Elements is nil, or has for each key the few elements to read, as object.AppendRef encodes them.
 	Elements [][]byte
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// MultiStep asks a node for steps of one transaction in many slots (package span). It concerns no single partition, and needs FeatureLevel5.
+// MultiStep asks a node for steps of one transaction in many slots (package span). It concerns no single partition.
 // The node does each step at once or declines it. A message without steps gets no reply.
 type MultiStep struct {
 	Header

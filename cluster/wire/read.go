@@ -51,9 +51,9 @@ type KeyRead struct {
 	Runs     []Run    // all elements of some ranges
 	// Rest is, with Count, the sum of the hashes of all elements that Elements does not name; 0 when it is not told. See ReadReply.Same.
 	Rest uint64
-	// String is the stamp of a large string that the asker has; zero for none. It needs FeatureLevel5. See ReadReply.Same.
+	// String is the stamp of a large string that the asker has; zero for none. See ReadReply.Same.
 	String object.Stamp
-	// Sum stands for all elements of the asker; 0: they are not compared. A replica with another sum adds a Dissent. It needs FeatureLevel6.
+	// Sum stands for all elements of the asker; 0: they are not compared. A replica with another sum adds a Dissent.
 	Sum uint64
 	// Witness is, with Sum, the sub that a Dissent should name if that element is alive; empty for none.
 	Witness []byte

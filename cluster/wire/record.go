@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Record travels with a client's write, and each node that stores the write puts it into its outbox. It needs FeatureLevel7.
+// Record travels with a client's write, and each node that stores the write puts it into its outbox.
 //
 //	record = stamp | owner u64 | events bytes | parts u16 | cut hlc u64, unless parts is 0
 type Record struct {

@@ -56,7 +56,7 @@ type Accept struct {
 	// Decisive says that the leader's vote is durable, and is a majority together with the receiver's vote.
 	Decisive bool
 	Results  []Result // only with Decisive
-	// Fenced says that the leader lacks the permission to write, so the owner must count for no plain operation. It needs FeatureLevel8.
+	// Fenced says that the leader lacks the permission to write, so the owner must count for no plain operation.
 	Fenced bool
 }
 

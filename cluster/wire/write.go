@@ -22,10 +22,9 @@ type Write struct {
 	Guarded bool     // StatusLocked is wanted as by GuardEntries
 	Frees   bool     // ReasonClient: as Step.Frees
 	// Permitted says that the plain operation relies on the permission to write, so a fence withholds the ack. Guarded implies that.
-	// It needs FeatureLevel8.
 	Permitted bool
 	// Previous is the Last of the sender's previous plain write with a Receipt in the partition, or the sender's clock at its start. Only a
-	// plain write with ReasonClient has it, and only if all members have FeatureLevel5; else it is 0.
+	// plain write with ReasonClient has it; else it is 0.
 	Previous object.HLC
 	// Born is set in a tentative write, which the sender has not stored. The receiver stores the rows and keeps the receipt only if it
 	// acknowledges them. StatusLocked says that it never will. The value is that of Try.Born. It needs UpgradeFinished.

@@ -28,7 +28,7 @@ const (
 	refLong
 	refRun
 	refSample
-	refBulk // needs feature level 5
+	refBulk
 )
 
 // AppendRef appends what an ElementRef asks for, without its key. A count is left out, since a lent key is always counted.
@@ -229,7 +229,7 @@ func (d *reader) run() (r Run) {
 }
 
 func appendSample(dst []byte, s *Sample) []byte {
-	dst = appendNumbers(append(dst, s.Kind, packFlags(s.Pick, s.Dead)), s.Cursor, uint64(s.Most), s.End, uint64(len(s.Subs)))
+	dst = appendNumbers(append(dst, s.Kind, packFlags(s.Pick)), s.Cursor, uint64(s.Most), s.End, uint64(len(s.Subs)))
 	for _, sub := range s.Subs {
 		dst = appendSized(dst, sub)
 	}
@@ -238,7 +238,7 @@ func appendSample(dst []byte, s *Sample) []byte {
 
 func (d *reader) sample() Sample {
 	s := Sample{Kind: d.byte()}
-	unpackFlags(d.byte(), &s.Pick, &s.Dead)
+	unpackFlags(d.byte(), &s.Pick) // the second flag is reserved
 	s.Cursor, s.Most, s.End = d.number(), int(d.number()), d.number()
 	for n := d.number(); n > 0 && !d.short; n-- {
 		s.Subs = append(s.Subs, d.sized())

@@ -14,7 +14,7 @@ func sampleRefs() []ElementRef {
 		{Key: 4, Run: &Run{From: []byte("a"), To: []byte("z"), Most: 300, Last: true, Skip: 2, Live: 1, Low: []byte{}, Compared: true}},
 		{Key: 4, Run: &Run{From: []byte("b"), To: []byte("c"), Tally: true, High: []byte("bb")}},
 		{Key: 4, Sample: &Sample{Kind: SubHashField, Pick: true, Cursor: 1 << 40, Most: 5, Subs: [][]byte{[]byte("x"), []byte("y")}, End: 9}},
-		{Key: 4, Sample: &Sample{Kind: SubHashField, Dead: true}},
+		{Key: 4, Sample: &Sample{Kind: SubHashField}},
 		{Key: 4, Long: true, InView: true, Bulk: true},
 	}
 }

@@ -9,8 +9,6 @@ type Sample struct {
 	Pick   bool
 	Cursor uint64
 	Most   int
-	// Dead says that a key which is loaded whole comes with its deleted elements. Only the transactions of release 0.4 ask for that.
-	Dead bool
 
 	// Subs are set by a load, and their elements are in the view. They may have died since. A later load keeps the picks and only adds to them,
 	// so that an operation that runs again finds the elements that replicas have compared.

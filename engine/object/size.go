@@ -73,16 +73,6 @@ func (r *KeyRow) Complete(kind byte, lacking int64) {
 	}
 }
 
-// WithoutSizes returns the row as builds before store format 4 can read it.
-func (r *KeyRow) WithoutSizes() KeyRow {
-	old := *r
-	old.Summaries = slices.Clone(r.Summaries)
-	for i := range old.Summaries {
-		old.Summaries[i].Bytes, old.Summaries[i].Partial = 0, len(r.Packed) == 0
-	}
-	return old
-}
-
 // sized reports whether the encoded summaries have their Bytes.
 func (r *KeyRow) sized() bool {
 	if len(r.Packed) > 0 {

@@ -15,7 +15,6 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
@@ -115,7 +114,6 @@ func (r *outboxRole) start(ctx context.Context, cfg conf.Config, n *Node) {
 		}
 		return &feed.Settings{
 			DB: uint8(now.FeedDB), Streams: now.FeedStreams, KeepMillis: now.FeedKeep.Milliseconds(), MaxBytes: now.FeedLimit(r.diskBytes),
-			OlderMembers: !n.core.AllHave(wire.FeatureLevel8),
 		}
 	})
 	r.running.Go(func() { r.feed.Run(ctx) })

@@ -12,7 +12,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/node/reach"
@@ -57,7 +56,6 @@ func (r *sentinelRole) connect(cfg conf.Config, ln listeners, n *Node, o *server
 	data := announced{bound: addr(ln.sentinel), as: r.address}.sibling(addr(ln.sentinelData), cfg.SentinelDataAdvertise)
 	id, _, _ := n.store.Identity()
 	r.self = choice.Node{ID: id, Sentinel: r.address, Data: data}
-	r.directory.HasStandbys = func() bool { return n.core.AllHave(wire.FeatureLevel8) }
 	ln.sentinelData.Isolated, ln.sentinelData.Directory, ln.sentinelData.Own, o.Tracked = n.isolated, r.directory, data, ln.sentinelData
 	if n.members != nil {
 		o.AskPeers = r.peers.Ask

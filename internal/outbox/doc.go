@@ -13,7 +13,7 @@
 //	row      object.RowFormat | payload | crc32c u32
 //	payload  (name | db u8 | key | value ?)*      of the feed; db + 0x80 announces the value; all but db have a uvarint length
 //	         cut hlc u64 | parts u16 | (slot u16 | row)*      of the archive; the rows are those of package wire
-//	value    (name | bytes)*      further fields of the event's entry; it needs wire.FeatureLevel8
+//	value    (name | bytes)*      further fields of the event's entry
 //	question reader u8 | (hlc u64 | node u64)*
 //	answer   (state u8)* | position u64
 //

@@ -39,7 +39,7 @@ type Tier uint8
 
 // The states of a storage tier.
 const (
-	TierUnknown Tier = iota // release 0.4 does not report its tier
+	TierUnknown Tier = iota // the node has not reported yet
 	TierUp                  // also on a node that has no tier
 	TierDown
 )

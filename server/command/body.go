@@ -27,7 +27,7 @@ import (
 //	        = node u64 | kind u8 | rest                kind 12: kind 7 or 8, with Options.Node
 //	        = limit hlc u64 | excuse u64 | as kind 5    kind 13: a Repeat with FirstRun.Limit
 //	        = key | oldest ms u64 | count | entry ...  kind 14: a FeedAppend; an entry is count | bytes ...
-//	        = max bytes u64 | reset after ms u64 | as kind 14    kind 15: a FeedAppend with FeedOptions; it needs wire.FeatureLevel8
+//	        = max bytes u64 | reset after ms u64 | as kind 14    kind 15: a FeedAppend with FeedOptions
 //	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans

@@ -19,8 +19,7 @@ type Options struct {
 	Monitored bool
 	// ClusterPort and ClusterMode say how the client is connected. INFO, PUBLISH and PUBSUB depend on it.
 	ClusterPort, ClusterMode bool
-	// Node is the node of a client in ClusterMode, whose subscribers PUBLISH counts; 0: the node that runs the script. Only members
-	// with feature level 5 can read it.
+	// Node is the node of a client in ClusterMode, whose subscribers PUBLISH counts; 0: the node that runs the script.
 	Node object.NodeID
 	// Spans says that the client's node can run the program over several slots. So the program has ReachTry.
 	Spans bool

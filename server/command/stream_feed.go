@@ -22,7 +22,7 @@ type FeedAppend struct {
 // FeedReset is the event of an entry that announces a gap in the change feed.
 const FeedReset = "reset"
 
-// FeedOptions are the optional parts of a FeedAppend. Only nodes with wire.FeatureLevel8 can read them.
+// FeedOptions are the optional parts of a FeedAppend.
 type FeedOptions struct {
 	// MaxBytes is about the size to which the stream's entries are trimmed; 0: no limit. New entries are never trimmed.
 	MaxBytes uint64

@@ -90,8 +90,7 @@ func NewWatch(keys []object.KeyRef) *Watch {
 	return w
 }
 
-// DateAbsence makes the version of a missing key show later writes, even if the key is missing again. Every node that may run the
-// operation or the transaction must have wire.FeatureLevel5.
+// DateAbsence makes the version of a missing key show later writes, even if the key is missing again.
 func (w *Watch) DateAbsence() { w.dated = true }
 
 // Reads implements Op. A version is that of all elements too.

@@ -26,11 +26,11 @@ func voteAt(t hlc.Times) Vote {
 	return Vote{Wall: t.Wall, Present: t.Present, Era: t.EraID, Confirmed: t.Confirmed, Lead: t.Lead}
 }
 
-// A vote is Wall, Present, the object.Era, Confirmed, the EraID and Lead. The object.Era is not read, and release 0.7 has no Lead.
-const voteLen = 8 + 8 + 1 + 1 + 2
+// A vote is Wall, Present, the object.Era, Confirmed, the EraID and Lead. The object.Era is not read.
+const voteLen = 8 + 8 + 1 + 1 + 2 + 2
 
 func (v Vote) encode() []byte {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteLen+2), uint64(v.Wall))
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteLen), uint64(v.Wall))
 	b = append(binary.BigEndian.AppendUint64(b, uint64(v.Present)), byte(v.Era.At(0).Era()), 0)
 	if v.Confirmed {
 		b[17] = 1
@@ -46,9 +46,7 @@ func decodeVote(body []byte) (v Vote, ok bool) {
 	v = Vote{
 		Wall: int64(binary.BigEndian.Uint64(body)), Present: int64(binary.BigEndian.Uint64(body[8:])),
 		Confirmed: body[17] != 0, Era: object.EraID(binary.BigEndian.Uint16(body[18:])).At(0).EraID(),
-	}
-	if len(body) >= voteLen+2 {
-		v.Lead = int64(binary.BigEndian.Uint16(body[voteLen:]))
+		Lead: int64(binary.BigEndian.Uint16(body[20:])),
 	}
 	return v, true
 }

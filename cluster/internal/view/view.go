@@ -33,7 +33,7 @@ type Options struct {
 	Sickness func(object.NodeID) sickness.State
 	// Overdue is dynamo.Options.Overdue, and may be nil.
 	Overdue func(object.NodeID) bool
-	// CommonLevel gives the view its method AllHave.
+	// CommonLevel gives the view its method UpgradeFinished.
 	wire.CommonLevel
 }
 

@@ -102,8 +102,6 @@ func appendVitals(dst []byte, v sickness.Vitals) []byte {
 func parseVitals(body []byte) (sickness.Vitals, bool) {
 	r := codec.NewReader(body, ask.ErrMalformed)
 	v := sickness.Vitals{Full: r.Uint8() != 0, Sync: time.Duration(r.Uint64()), Log: time.Duration(r.Uint64()), Lag: time.Duration(r.Uint64())}
-	if r.Len() > 0 {
-		v.Tier = sickness.Tier(r.Uint8())
-	}
+	v.Tier = sickness.Tier(r.Uint8())
 	return v, r.Err() == nil
 }

@@ -102,7 +102,9 @@ func (r replica) load(slot object.Slot, name string) (*writer, *object.KeyState)
 
 func (r replica) write(slot object.Slot, name string, at object.HLC, m *object.Mutation) {
 	w, k := r.load(slot, name)
-	w.detaches = at%2 == 0
+	if at%2 == 1 {
+		w.options.StringBytes = 0 // long strings stay in their key rows, as before store format 12
+	}
 	for i := range m.Changes {
 		k.Apply(&m.Changes[i], object.Stamp{HLC: at, Node: r.id, Inc: 1})
 	}

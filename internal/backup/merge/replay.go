@@ -39,7 +39,6 @@ func (m *merger) replay(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.writer.detaches = true // each release that can replay reads detached strings
 	return m.Replay.Read(ctx, m.Replay.Segments, func(s archive.Segment, content []byte) error {
 		m.done += s.Bytes
 		defer m.report(m.done)

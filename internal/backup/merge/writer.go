@@ -23,11 +23,10 @@ const (
 type writer struct {
 	host    host
 	secret  object.Secret
+	options rows.Options
 	store   rows.Store
 	scratch rows.Scratch
 	page    page
-	// detaches is set by the first detached string. A backup without any may be restored beside nodes that cannot read them.
-	detaches bool
 }
 
 // page is consecutive rows of one key that are not stored yet.
@@ -40,10 +39,11 @@ type page struct {
 func newWriter(s *engine.Store, partitionSlots int) *writer {
 	_, _, secret := s.Identity()
 	w := &writer{secret: secret, host: host{Store: s, partitionSlots: partitionSlots, flushes: map[database]object.Stamp{}}}
-	w.store = rows.NewStore(&w.host, &rows.Options{
+	w.options = rows.Options{
 		Secret: secret, PackBytes: packBytes, RankBlock: rows.DefaultRankBlock, MinGap: pageRows,
-		StringBytes: rows.DefaultStringBytes, MayDetach: func() bool { return w.detaches },
-	})
+		StringBytes: rows.DefaultStringBytes,
+	}
+	w.store = rows.NewStore(&w.host, &w.options)
 	return w
 }
 
@@ -54,7 +54,6 @@ func (w *writer) add(key, row []byte) error {
 		return err
 	}
 	if object.IsStringRow(key) {
-		w.detaches = true
 		return w.page.addString(row)
 	}
 	p, owner := &w.page, key[:len(key)-len(at.Sub)]

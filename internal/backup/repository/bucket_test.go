@@ -132,7 +132,7 @@ func TestNewerKeyOfAReportCounts(t *testing.T) {
 		ctx, r := t.Context(), inMemory()
 		a := newArchiver(t, r, "a")
 		a.backUp("monday")
-		check(t, a.writer.Put(ctx, a.report, true))
+		check(t, r.writeSealed(ctx, reportPrefix("a", 1)+".json", a.report)) // as release 0.7 does
 		a.write("a")
 		wantRestore(t, r, Query{}, "monday:a.")
 		a.writer = &Reporter{repo: inMemory()} // the node goes back to release 0.7

@@ -34,7 +34,7 @@ func TestRestoreAvoidsPartialFlush(t *testing.T) {
 			a.vouch()
 			if name != "standalone" {
 				a.report.Members[2], a.report.Replicas[0].N = a.report.Members[1], 3
-				check(t, a.writer.Put(t.Context(), a.report, false))
+				check(t, a.writer.Put(t.Context(), a.report))
 			}
 			var q Query
 			if c.at != latest {

@@ -150,8 +150,8 @@ func (r *Repository) Reporter(ctx context.Context, ring string, node object.Node
 	return w, stored, err
 }
 
-// Put replaces the report. It tries only once. With mixed, it also writes the one key that release 0.7 reads.
-func (w *Reporter) Put(ctx context.Context, report *archive.Report, mixed bool) error {
+// Put replaces the report. It tries only once.
+func (w *Reporter) Put(ctx context.Context, report *archive.Report) error {
 	text, err := seal(report)
 	if err != nil {
 		return err
@@ -163,9 +163,6 @@ func (w *Reporter) Put(ctx context.Context, report *archive.Report, mixed bool) 
 	key := fmt.Sprintf("%s-%012d.json", prefix, w.generation)
 	if err := w.repo.writeOnce(ctx, key, text); err != nil {
 		return err
-	}
-	if mixed {
-		_ = w.repo.writeOnce(ctx, prefix+".json", text) // it may have reached the limit on versions, which the upgrade is to fix
 	}
 	// If the node is now of a new cluster, its last report for the former cluster must stay.
 	if w.keys = slices.DeleteFunc(w.keys, func(k string) bool { return !strings.HasPrefix(k, prefix) }); !slices.Contains(w.keys, key) {

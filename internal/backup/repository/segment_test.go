@@ -45,7 +45,7 @@ func (a *archiver) now() object.HLC { return a.era.At(time.Now().Add(-a.behind).
 func (a *archiver) vouch() {
 	a.report.Observe(a.now(), []object.NodeID{1}, 1)
 	a.report.Advance(a.now())
-	check(a.t, a.writer.Put(a.t.Context(), a.report, false))
+	check(a.t, a.writer.Put(a.t.Context(), a.report))
 }
 
 // write uploads a segment for each letter, two minutes apart, and returns the time afterwards.

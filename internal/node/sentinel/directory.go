@@ -45,9 +45,6 @@ type Asker interface {
 
 // Directory knows the node of each client, and exchanges reports with the other nodes. Any goroutine may use it.
 type Directory struct {
-	// HasStandbys reports whether all nodes can serve choice.WithStandbys. Set it before any port is served.
-	HasStandbys func() bool
-
 	asker   Asker
 	sending sync.WaitGroup
 

@@ -95,7 +95,7 @@ func (s *session) assign() *assignment { return s.sentinel.o.Directory.assign(s.
 
 // client returns the client that the connection belongs to. Any goroutine may call it.
 func (s *session) client() choice.Client {
-	if s.needsStandbys.Load() && s.sentinel.o.Directory.HasStandbys() {
+	if s.needsStandbys.Load() {
 		return choice.WithStandbys
 	}
 	return s.address

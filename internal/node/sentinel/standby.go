@@ -52,9 +52,6 @@ func (p *DataPort) MasterOf(c *conn.Conn, library string, probes bool) string {
 
 // otherMaster returns the address of the master of choice.WithStandbys; empty if this node has that role, and Own if it does not know.
 func (p *DataPort) otherMaster() string {
-	if !p.Directory.HasStandbys() {
-		return ""
-	}
 	switch a := p.Directory.assign(choice.WithStandbys); {
 	case a == nil:
 		return p.Own

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup/archive"
@@ -242,11 +241,6 @@ func placementOf(r *ring.Ring) archive.Placement {
 	return archive.NewPlacement(uint64(r.Epoch()), lists)
 }
 
-// mixed reports whether a member may still run release 0.7.
-func (a *Archive) mixed() bool {
-	return len(a.Core.Ring().Members()) > 1 && !a.Core.AllHave(wire.FeatureLevel8)
-}
-
 // Run returns when ctx has ended. REQUIRES: Attach was called.
 func (a *Archive) Run(ctx context.Context) {
 	a.relay.Sink = &patientSink{archiveSink: archiveSink{a, ctx}}
@@ -335,7 +329,7 @@ func (a *Archive) runWhileOn(ctx context.Context) {
 // idle reports whether a new report would only add times at which nothing has happened.
 func (a *Archive) idle() bool {
 	_, leaving := a.options.Cluster()
-	if leaving || a.mixed() || a.box.Archive.Stats().Records > 0 {
+	if leaving || a.box.Archive.Stats().Records > 0 {
 		return false
 	}
 	a.mu.Lock()
@@ -464,7 +458,7 @@ func (a *Archive) publish(ctx context.Context) error {
 
 // putReportLocked uploads a saved report. REQUIRES: uploading is locked, and the repository is open.
 func (a *Archive) putReportLocked(ctx context.Context, report *archive.Report) error {
-	if err := a.reporter.Put(ctx, report, a.mixed()); err != nil {
+	if err := a.reporter.Put(ctx, report); err != nil {
 		return err
 	}
 	a.mu.Lock()

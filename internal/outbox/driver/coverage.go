@@ -59,8 +59,6 @@ const (
 	newsPause = time.Second
 	// surveyPause is the time between two surveys that nothing has called for, in a cluster of up to three nodes.
 	surveyPause = 10 * time.Minute
-	// mixedSurveyPause replaces it beside nodes of release 0.7, which send no news.
-	mixedSurveyPause = 10 * time.Second
 	// causedSurveyPause replaces it after a ring change or a failure.
 	causedSurveyPause = time.Minute
 )
@@ -109,9 +107,7 @@ func (a *Archive) watch(ctx context.Context, w *watcher) {
 		c = w.survey.Coverage(own, &news)
 	}
 	pause := surveyPause
-	if a.mixed() {
-		pause = mixedSurveyPause
-	} else if cause != w.cause {
+	if cause != w.cause {
 		pause = causedSurveyPause
 	}
 	scale := time.Duration(1 + len(a.Core.Ring().Members())/4) // a survey reads all reports
@@ -162,7 +158,7 @@ const newsMark = 0xff
 func (a *Archive) spreadNews(ctx context.Context) {
 	for self := a.current().Node; sleep.For(ctx, newsPause) == nil; {
 		members := a.Core.Ring().Members()
-		if len(members) < 2 || a.mixed() {
+		if len(members) < 2 {
 			continue
 		}
 		i := rand.IntN(len(members) - 1)

@@ -20,8 +20,6 @@ type Settings struct {
 	Streams    int
 	KeepMillis int64
 	MaxBytes   int64 // of all streams together; 0: no limit
-	// OlderMembers says that a member lacks wire.FeatureLevel8. It could not run an append with a limit or a reset.
-	OlderMembers bool
 }
 
 // Host is the node of a Sink. Its methods may block.
@@ -118,9 +116,7 @@ func (s Sink) appending(settings *Settings, n int, entries []entry, resetAfter u
 	oldest, level := uint64(max(s.Host.Now().UnixMilli()-settings.KeepMillis, 0)), quorum.Choice{Level: quorum.Quorum}
 	key := object.KeyRef{DB: settings.DB, Name: StreamName(n)}
 	op := command.NewFeedAppend(key, oldest, entries)
-	if !settings.OlderMembers {
-		op.SetOptions(command.FeedOptions{MaxBytes: uint64(settings.MaxBytes) / uint64(settings.Streams), ResetAfter: resetAfter})
-	}
+	op.SetOptions(command.FeedOptions{MaxBytes: uint64(settings.MaxBytes) / uint64(settings.Streams), ResetAfter: resetAfter})
 	return &dynamo.Request{Op: &operation{op: op}, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
 }
 

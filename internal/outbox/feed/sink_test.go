@@ -217,20 +217,3 @@ func TestFullDiskStillTrims(t *testing.T) {
 		t.Errorf("no trim has freed the disk: %v", err)
 	}
 }
-
-// Release 0.7 reads only the kind 14.
-func TestOlderMembersGetTheOlderAppend(t *testing.T) {
-	for older, want := range map[bool][]byte{false: {15, 15, 15}, true: {14, 14, 14}} {
-		var kinds []byte
-		h := newHost()
-		h.settings.MaxBytes, h.settings.OlderMembers = 1<<20, older
-		h.answer = func(r *dynamo.Request, _ string) error {
-			kinds = append(kinds, r.Op.(dynamo.ForwardedOp).AppendBody(nil)[1])
-			return nil
-		}
-		s := Sink{Host: h}
-		if err := errors.Join(s.Deliver([]outbox.Record{setOf(0, "a")}), s.Reset(outbox.ID{HLC: h.Now()})); err != nil || !bytes.Equal(kinds, want) {
-			t.Errorf("with older members %t, the kinds are %v: %v", older, kinds, err)
-		}
-	}
-}

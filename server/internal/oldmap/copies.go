@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/codec"
 )
 
-// The first bytes of the messages between ledgers. A node of release 0.7 takes them for the Question of an unknown client.
+// The first bytes of the messages between ledgers.
 const (
 	kindRecords = 2
 	kindRequest = 3

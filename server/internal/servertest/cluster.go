@@ -46,8 +46,6 @@ type Cluster struct {
 	HeldDown    atomic.Uint64           // id of a node that the others do not use, though its messages arrive; 0: none
 	// Conflicts are the monitors of the nodes, with the keyspace "cart:".
 	Conflicts []*conflict.Monitor
-	// NoFeatureLevel says that the nodes have recorded no feature level.
-	NoFeatureLevel atomic.Bool
 	// NoMemory says that no node has memory for a large operation.
 	NoMemory atomic.Bool
 	// Meter counts the work of all stores.
@@ -82,9 +80,6 @@ func (s faultyLinks) Linked(to object.NodeID) bool {
 }
 
 func (s faultyLinks) CommonLevel() peerwire.FeatureLevel {
-	if s.cluster.NoFeatureLevel.Load() {
-		return peerwire.FeatureLevel0
-	}
 	return peerwire.OwnFeatureLevel
 }
 

@@ -529,22 +529,6 @@ func TestReplicasThatMissWritesOfLargeFields(t *testing.T) {
 	})
 }
 
-func TestStringsStayWholeUntilLevel5IsRecorded(t *testing.T) {
-	t.Parallel()
-	onStringCluster(t, 3, func(t *testing.T, s *stringCluster) {
-		c := s.clients[0]
-		s.NoFeatureLevel.Store(true)
-		c.Want("OK", "SET", "k", largeString("a"))
-		for i, want := range []stringCopies{{written: 3}, {written: 3}, {}} {
-			if got := s.copies(func() { c.Want(":1", "EXPIRE", "k", "500") }); got.written != want.written || got.sent != want.sent {
-				t.Errorf("EXPIRE %d: copies %+v, want %+v", i, got, want)
-			}
-			s.NoFeatureLevel.Store(false)
-		}
-		wantString(c, largeString("a"), "GET", "k")
-	})
-}
-
 func TestScriptFetchesLargeStringsTogether(t *testing.T) {
 	t.Parallel()
 	onStringCluster(t, 3, func(t *testing.T, s *stringCluster) {

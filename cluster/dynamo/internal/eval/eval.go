@@ -118,7 +118,7 @@ func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
 	x.In.MayPage, x.MayFill, x.In.LastValues = o.MayPage, fillAllowed, nil
-	if f := o.Outbox.Filter(); f != nil && f.ValueBytes > 0 && o.AllHave(wire.FeatureLevel8) {
+	if f := o.Outbox.Filter(); f != nil && f.ValueBytes > 0 {
 		x.In.LastValues = f
 	}
 	r.LimitMemory(o.HasRoom)

@@ -140,7 +140,7 @@ type Options struct {
 	TimeConfirmed func() bool
 	// WallMillis returns the machine's clock, which dates the empty partitions of a node that does not know the time yet. It may be nil.
 	WallMillis func() int64
-	// CommonLevel gives the options their method AllHave.
+	// CommonLevel gives the options their method UpgradeFinished.
 	wire.CommonLevel
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
 	Receipts ReceiptLog
@@ -151,10 +151,6 @@ type Options struct {
 
 	rows rows.Options // made of the others
 }
-
-// mayDetach is rows.Options.MayDetach. A node may rewrite key rows before it finds 0.4 members and exits. Release 0.4 must still
-// read that store.
-func (o *Options) mayDetach() bool { return o.AllHave(wire.FeatureLevel5) }
 
 // GuessesTime reports whether the time of Host.Now is unconfirmed.
 func (o *Options) GuessesTime() bool { return o.TimeConfirmed != nil && !o.TimeConfirmed() }
