@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 const (
@@ -79,7 +81,7 @@ func (y *yielder) yields(now time.Time, bytes, excess int64) bool {
 	if now.Sub(y.pauseEnd) > mostYieldPause {
 		y.pause = 0
 	}
-	y.pause = min(max(2*y.pause, leastYieldPause), mostYieldPause)
+	y.pause = backoff.Doubling[time.Duration]{First: leastYieldPause, Longest: mostYieldPause}.Next(y.pause)
 	y.pauseEnd = now.Add(y.pause)
 	return false
 }

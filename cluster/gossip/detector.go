@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 const (
@@ -566,13 +567,6 @@ func (h HoldDown) Until(falls []time.Time) time.Time {
 	if h.Falls <= 0 || n < h.Falls {
 		return time.Time{}
 	}
-	span := min(h.First, h.Max)
-	for range n - h.Falls {
-		if span >= h.Max/2 {
-			span = h.Max
-			break
-		}
-		span *= 2
-	}
+	span := backoff.Doubling[time.Duration]{First: h.First, Longest: h.Max}.Doubled(n - h.Falls)
 	return falls[len(falls)-1].Add(span)
 }

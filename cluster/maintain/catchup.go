@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // catchUpEvery is how often a node looks for replicas that lack writes of which it keeps no hints.
@@ -37,7 +38,7 @@ func (c *catchUp) due(now time.Time, behind []object.NodeID) bool {
 	if now.Before(c.next) {
 		return false
 	}
-	c.pause = min(2*c.pause, c.longest)
+	c.pause = backoff.Doubling[time.Duration]{First: catchUpEvery, Longest: c.longest}.Next(c.pause)
 	c.next = now.Add(c.pause)
 	return true
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/hlc"
 	"github.com/rondokv/rondo/cluster/internal/bulkload"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -95,7 +96,8 @@ func (j *loadJob) rest(ctx context.Context, err error) {
 	if n == maxDoublings {
 		j.o.Load.Logger.Warn("cannot load a partition", "partition", j.partition, "error", err, "next", "check this node's disk and the old owners")
 	}
-	_ = sleep.For(ctx, loadRetry<<min(n-1, maxDoublings))
+	pauses := backoff.Doubling[time.Duration]{First: loadRetry, Longest: loadRetry << maxDoublings}
+	_ = sleep.For(ctx, pauses.Doubled(int(n)-1))
 }
 
 func (j *loadJob) endAttempt() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 const (
@@ -150,7 +151,7 @@ func (s *Scrubber) runPasses(ctx context.Context) {
 		case s.o.Interval <= 0:
 		case err != nil:
 			t.Reset(min(retry, s.o.Interval))
-			retry = min(2*retry, s.o.Interval)
+			retry = backoff.Doubling[time.Duration]{First: scrubRetry, Longest: s.o.Interval}.Next(retry)
 		default:
 			t.Reset(s.record.wait(time.Now(), s.o.Interval))
 			retry = scrubRetry

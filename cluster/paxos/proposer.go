@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 	"github.com/rondokv/rondo/internal/stdx/invariants"
 )
 
@@ -206,13 +207,7 @@ func (r *Register) majority() bool {
 // wait returns how long to wait for answers, or until the next ballot. It doubles each time that a wait ran out, and is drawn
 // from half of that to one and a half. So of proposers that outbid each other one soon has enough time to finish.
 func (r *Register) wait() Time {
-	d := r.cfg.Retry
-	for range r.proposal.waits {
-		if d >= r.cfg.RetryMax {
-			break
-		}
-		d *= 2
-	}
-	d = max(min(d, r.cfg.RetryMax), 2)
+	pauses := backoff.Doubling[Time]{First: r.cfg.Retry, Longest: r.cfg.RetryMax}
+	d := max(pauses.Doubled(r.proposal.waits), 2)
 	return d/2 + Time(r.rng.Int64N(int64(d)))
 }

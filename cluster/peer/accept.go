@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -22,7 +23,7 @@ func (l *Links) accept() {
 				return
 			}
 			// For example out of file descriptors: other connections may end.
-			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+			pause = backoff.Doubling[time.Duration]{First: 5 * time.Millisecond, Longest: time.Second}.Next(pause)
 			l.log.Error("cannot accept peers", "err", err, "again_in", pause)
 			_ = sleep.For(l.ctx, pause)
 			continue

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/sys"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // run is the goroutine that connects to the peer and writes to it, until the link is removed.
@@ -61,7 +62,7 @@ func nextPause(pause time.Duration, l *Limits) time.Duration {
 	if pause < 0 {
 		return 0
 	}
-	return min(max(2*pause, l.BackoffMin), l.BackoffMax)
+	return backoff.Doubling[time.Duration]{First: l.BackoffMin, Longest: l.BackoffMax}.Next(pause)
 }
 
 // rest waits between half of the pause and all of it, or until there is a reason to dial; false when closing.

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // loading drives one partition's loads during one life of a node. It implements bulkload.Target and bulkload.Origin.
@@ -167,7 +168,7 @@ func (l *loading) take(page []byte, source loadState) {
 		loadCheck{l.n, l.part}.checkAdopted(source)
 		l.rest = 0
 	} else {
-		l.rest = min(max(2*l.rest, firstLoadRest), longestLoadRest)
+		l.rest = backoff.Doubling[dynamo.Time]{First: firstLoadRest, Longest: longestLoadRest}.Next(l.rest)
 	}
 	if l.n.w.phase == chaos && l.r.chance(0.1) {
 		err = errLoadInterrupted

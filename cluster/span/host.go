@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // Host is the node that a transaction runs on. No mutex is held when it is called.
@@ -88,6 +89,6 @@ const longestPause = 64 * dynamo.Millisecond
 
 func (p *pauses) sleep(h Host) bool {
 	p.tries++
-	most := min(dynamo.Millisecond<<min(p.tries, 16), longestPause)
+	most := backoff.Doubling[dynamo.Time]{First: dynamo.Millisecond, Longest: longestPause}.Doubled(p.tries)
 	return h.Sleep(most/2 + dynamo.Time(h.Random()%uint64(most/2)))
 }

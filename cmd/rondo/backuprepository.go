@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/rand/v2"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -198,19 +198,18 @@ remaining backup needs. It is safe to run during a backup.`,
 }
 
 // pruneInTurn waits while another prune is running, because the cluster may prune by itself at any time.
-func pruneInTurn(ctx context.Context, repo *repository.Repository, policy repository.Policy, notes io.Writer) (repository.Pruned, error) {
-	for pause := time.Second; ; pause = min(2*pause, 15*time.Second) {
-		done, err := repo.Prune(ctx, policy)
-		if !errors.Is(err, repository.ErrBusy) {
-			return done, err
+func pruneInTurn(ctx context.Context, repo *repository.Repository, policy repository.Policy, notes io.Writer) (done repository.Pruned, err error) {
+	busy := func(err error, _ time.Duration) bool { return errors.Is(err, repository.ErrBusy) }
+	note := sync.OnceFunc(func() { _, _ = fmt.Fprintln(notes, "Waiting, because another prune is running.") })
+	// With the jitter, two waiting prunes do not meet again. The first pause is 1 to 2 s, and the longest 15 to 30 s.
+	err = sleep.Retry{First: 1500 * time.Millisecond, Longest: 22500 * time.Millisecond, Jitter: 1.0 / 3, While: busy}.Do(ctx, func() error {
+		done, err = repo.Prune(ctx, policy)
+		if errors.Is(err, repository.ErrBusy) {
+			note()
 		}
-		if pause == time.Second {
-			_, _ = fmt.Fprintln(notes, "Waiting, because another prune is running.") // only a note
-		}
-		if sleep.For(ctx, pause+rand.N(pause)) != nil { // two waiting prunes must not meet again
-			return done, err
-		}
-	}
+		return err
+	})
+	return done, err
 }
 
 // parseAge reads a positive duration, which may be a number of days.

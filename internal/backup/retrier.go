@@ -20,14 +20,10 @@ const (
 type retrier struct{ succeeded atomic.Bool }
 
 func (r *retrier) do(ctx context.Context, transfer func() error) error {
-	err := transfer()
-	failed := time.Now()
-	for wait := 150 * time.Millisecond; errors.Is(err, tier.ErrUnreachable) && time.Since(failed) < r.patience(); wait = min(2*wait, 3*time.Second) {
-		if sleep.For(ctx, wait) != nil {
-			return err
-		}
-		err = transfer()
+	again := func(err error, failingFor time.Duration) bool {
+		return errors.Is(err, tier.ErrUnreachable) && failingFor < r.patience()
 	}
+	err := sleep.Retry{First: 150 * time.Millisecond, Longest: 3 * time.Second, While: again}.Do(ctx, transfer)
 	if err == nil {
 		r.succeeded.Store(true)
 	}

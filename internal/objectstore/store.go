@@ -66,19 +66,14 @@ func Retry(ctx context.Context, op func() error) error { return RetryFor(ctx, Pa
 
 // RetryFor is Retry with another patience. If ctx expires meanwhile, the error is the last failure before that, which names the cause.
 func RetryFor(ctx context.Context, limit time.Duration, op func() error) error {
-	err := op()
-	first := time.Now()
-	for wait := 100 * time.Millisecond; IsTransient(err) && time.Since(first) < limit; wait = min(2*wait, 3*time.Second) {
-		if sleep.For(ctx, wait) != nil {
-			break
+	again := func(err error, failingFor time.Duration) bool { return IsTransient(err) && failingFor < limit }
+	var cause error
+	return sleep.Retry{First: 100 * time.Millisecond, Longest: 3 * time.Second, While: again}.Do(ctx, func() error {
+		if err := op(); cause == nil || !IsTransient(err) || ctx.Err() == nil {
+			cause = err
 		}
-		next := op()
-		if IsTransient(next) && ctx.Err() != nil {
-			break
-		}
-		err = next
-	}
-	return err
+		return cause
+	})
 }
 
 // IsTransient reports whether err is a TransientError.

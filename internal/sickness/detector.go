@@ -3,6 +3,8 @@ package sickness
 import (
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // Interval is the time that one Sample covers. The constants below count samples.
@@ -167,7 +169,7 @@ func (d *Detector) sicken(cause State) {
 	switch {
 	case d.state.Impaired():
 	case d.needCalm != 0 && d.age <= relapseWithin:
-		d.needCalm = min(2*d.needCalm, longestCalm)
+		d.needCalm = backoff.Doubling[int]{First: firstCalm, Longest: longestCalm}.Next(d.needCalm)
 	default:
 		d.needCalm = firstCalm
 	}

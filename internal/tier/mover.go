@@ -13,6 +13,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // Table is a live table of the store.
@@ -63,7 +65,7 @@ func (t *Tier) Run(ctx context.Context, host Host) {
 		if err != nil && (before == nil || *before == nil) {
 			t.log.Warn("tables cannot move to or from the storage tier", "cause", err)
 		}
-		wait = min(2*wait, slowestMove)
+		wait = backoff.Doubling[time.Duration]{First: idlePause, Longest: slowestMove}.Next(wait)
 		if err == nil || moved {
 			wait = idlePause
 		}

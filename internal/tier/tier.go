@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // Options are the settings of a tier.
@@ -155,7 +156,7 @@ func (t *Tier) checkRights(hasStubs bool) error {
 func (t *Tier) watch(ctx context.Context) {
 	for wait := firstProbe; ; {
 		pause(ctx, wait, nil)
-		wait = min(2*wait, slowestProbe)
+		wait = backoff.Doubling[time.Duration]{First: firstProbe, Longest: slowestProbe}.Next(wait)
 		if s := t.claim.state.Load(); t.Outage() == nil && s.problem == nil {
 			wait = firstProbe
 			pause(ctx, renewEvery-time.Since(s.renewed)%renewEvery, t.client.failed)

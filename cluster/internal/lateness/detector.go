@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 const (
@@ -325,7 +326,8 @@ func (p *peer) strike(now dynamo.Time) {
 	if p.lateUntil == 0 || now > p.lateUntil+relapseWithin {
 		p.hold = 0
 	}
-	p.overdue, p.hold = true, min(max(2*p.hold, firstHold), longestHold)
+	p.overdue = true
+	p.hold = backoff.Doubling[dynamo.Time]{First: firstHold, Longest: longestHold}.Next(p.hold)
 }
 
 // peak is the longest of some recent delays. It rises at once and fades.

@@ -13,15 +13,14 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // CeilingTries is how many tries in a row may fail at once because the clock's ceiling is too near.
 const CeilingTries = 8
 
-// The pause between two refused tries doubles from firstPause to longestPause.
-const firstPause, longestPause = 2 * dynamo.Millisecond, 128 * dynamo.Millisecond
-
-func nextPause(pause dynamo.Time) dynamo.Time { return min(2*pause, longestPause) }
+// pauses lie between two refused tries.
+var pauses = backoff.Doubling[dynamo.Time]{First: 2 * dynamo.Millisecond, Longest: 128 * dynamo.Millisecond}
 
 // Machine runs one operation at a time. The result is in the request.
 type Machine struct {
@@ -148,7 +147,7 @@ func (m *Machine) rerun(why reason) {
 // REQUIRES: the host's batches are being committed.
 func (m *Machine) Finish() (recoverable bool) {
 	r, waited := m.req, false
-	for pause := firstPause; m.host.Pending(); pause = nextPause(pause) {
+	for pause := pauses.First; m.host.Pending(); pause = pauses.Next(pause) {
 		waited = true
 		m.awaitCore()
 		if r.Err == nil {
@@ -235,7 +234,7 @@ type Pipeline interface {
 // It overwrites the slice, which must not be empty.
 func AwaitQueues(refused []*Machine, p Pipeline) {
 	host, now := refused[0].host, refused[0].node.Time
-	for began, pause := now(), firstPause; len(refused) > 0; pause = nextPause(pause) {
+	for began, pause := now(), pauses.First; len(refused) > 0; pause = pauses.Next(pause) {
 		host.Sleep(pause)
 		err := p.KeepWaiting(now() - began)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // Call is a client's operation whose first try has failed.
@@ -173,7 +174,7 @@ func (m *Machine) rerun() bool {
 
 // backOff pauses before another try. It returns false if no time is left for that try.
 func (m *Machine) backOff(end dynamo.Time) bool {
-	m.pause = min(max(2*m.pause, firstPause), longestPause)
+	m.pause = backoff.Doubling[dynamo.Time]{First: firstPause, Longest: longestPause}.Next(m.pause)
 	if m.view.Time()+2*m.pause >= end {
 		return false
 	}

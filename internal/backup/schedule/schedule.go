@@ -3,6 +3,8 @@ package schedule
 import (
 	"slices"
 	"time"
+
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // Settings are the operator's wishes. The zero Settings ask for nothing.
@@ -121,12 +123,6 @@ func (s Settings) Expired(v View) (refs []string, prune bool) {
 	return refs, prune || len(refs) > 0
 }
 
-// The pause between two attempts doubles from firstPause to longestPause.
-const (
-	firstPause   = 10 * time.Second
-	longestPause = 15 * time.Minute
-)
-
 // Retry spaces out attempts that do not help. The zero Retry allows an attempt at once.
 type Retry struct {
 	pause time.Duration
@@ -135,7 +131,7 @@ type Retry struct {
 
 // Tried notes an attempt that has ended now.
 func (r *Retry) Tried(now time.Time) {
-	r.pause = min(max(2*r.pause, firstPause), longestPause)
+	r.pause = backoff.Doubling[time.Duration]{First: 10 * time.Second, Longest: 15 * time.Minute}.Next(r.pause)
 	r.next = now.Add(r.pause)
 }
 

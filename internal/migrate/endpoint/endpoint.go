@@ -212,19 +212,10 @@ func Exec(ctx context.Context, pipeline redis.Pipeliner) []redis.Cmder {
 
 // Retry calls idempotent work until it succeeds, fails with an error that is not Transient, or has failed for two minutes.
 func Retry(ctx context.Context, work func() error) error {
-	var since time.Time
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		err := work()
-		if !Transient(err) {
-			return err
-		}
-		if since.IsZero() {
-			since = time.Now()
-		} else if time.Since(since) > patience {
-			return fmt.Errorf("still failing after %v: %w", patience, err)
-		}
-		if err := sleep.For(ctx, pause); err != nil {
-			return err
-		}
+	again := func(err error, failingFor time.Duration) bool { return Transient(err) && failingFor <= patience }
+	err := sleep.Retry{First: 20 * time.Millisecond, Longest: time.Second, While: again}.Do(ctx, work)
+	if !Transient(err) {
+		return err
 	}
+	return cmp.Or(ctx.Err(), fmt.Errorf("still failing after %v: %w", patience, err))
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
@@ -141,9 +142,10 @@ func (r *Replica) Reconnect(ctx context.Context) error {
 //
 // REQUIRES: Download or Reconnect has succeeded.
 func (r *Replica) Receive(ctx context.Context, applied func() int64) error {
+	pauses := backoff.Doubling[time.Duration]{First: 50 * time.Millisecond, Longest: time.Second}
 	for {
 		err := r.receiveOnce(ctx, applied)
-		for pause := 50 * time.Millisecond; err != nil; pause = min(2*pause, time.Second) {
+		for pause := pauses.First; err != nil; pause = pauses.Next(pause) {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			} else if !endpoint.Transient(err) {

@@ -21,6 +21,7 @@ import (
 	"github.com/rondokv/rondo/internal/backup/archive"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 	"github.com/rondokv/rondo/internal/stdx/longlock"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -630,7 +631,7 @@ func (s *patientSink) Deliver(records []outbox.Record) error {
 		return nil
 	}
 	pause := time.Duration(s.pause.Load())
-	s.pause.Store(int64(min(max(2*pause, retryPause), maxFailurePause)))
+	s.pause.Store(int64(backoff.Doubling[time.Duration]{First: retryPause, Longest: maxFailurePause}.Next(pause)))
 	_ = sleep.For(s.ctx, pause/2+rand.N(pause/2+1))
 	return err
 }

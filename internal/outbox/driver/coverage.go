@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/backup/archive"
 	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -114,7 +115,8 @@ func (a *Archive) watch(ctx context.Context, w *watcher) {
 	waited, doubted := time.Since(w.asked)/scale, w.survey == nil || c.Growing != w.growing
 	if cause.changed != w.cause.changed || waited >= pause || waited >= w.patience && doubted {
 		survey, err := repo.Survey(ctx, own)
-		w.asked, w.cause.changed, w.patience = time.Now(), cause.changed, min(max(2*w.patience, newsPause), surveyPause)
+		w.asked, w.cause.changed = time.Now(), cause.changed
+		w.patience = backoff.Doubling[time.Duration]{First: newsPause, Longest: surveyPause}.Next(w.patience)
 		if err != nil { // the uploads report an outage
 			w.cause.recovered = -1 // so the survey is repeated
 			return

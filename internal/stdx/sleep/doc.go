@@ -1,2 +1,2 @@
-// Package sleep has a time.Sleep that a context can end, and common ticks for periodic polls.
+// Package sleep has a time.Sleep that a context can end, retries after growing pauses, and common ticks for periodic polls.
 package sleep

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 // Main is the TestMain of each package that uses this one.
@@ -38,7 +40,8 @@ func ThinnedOut(row, column int) bool { return testing.Short() && (row+column)%2
 func Eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(HangLimit)
-	for pause := 10 * time.Microsecond; !ok(); pause = min(2*pause, 10*time.Millisecond) {
+	pauses := backoff.Doubling[time.Duration]{First: 10 * time.Microsecond, Longest: 10 * time.Millisecond}
+	for pause := pauses.First; !ok(); pause = pauses.Next(pause) {
 		if time.Now().After(deadline) {
 			t.Fatalf("not in time: %s", what)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/internal/stdx/backoff"
 )
 
 const (
@@ -260,7 +261,7 @@ func (l *leader) end(now timing.Time, err error) {
 	if now > l.retryAt+calmAfter {
 		l.backoff = 0
 	}
-	l.backoff = min(max(2*l.backoff, firstBackoff), longestBackoff)
+	l.backoff = backoff.Doubling[timing.Time]{First: firstBackoff, Longest: longestBackoff}.Next(l.backoff)
 	l.Led = false
 	l.proposer, l.retryAt = nil, now+timing.Time(l.Host.Random()%uint64(l.backoff))
 	l.follower.ballotEnded(p, err)
