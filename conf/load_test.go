@@ -323,7 +323,7 @@ func TestRewrite(t *testing.T) {
 	if st, err := os.Stat(file); err != nil || st.Mode().Perm() != 0o600 {
 		t.Errorf("the file's mode became %v, %v", st.Mode(), err)
 	}
-	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), ".rondo-*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), ".*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 	if err := Rewrite(Default(), []string{"timeout"}); !errors.Is(err, ErrNoFile) {

@@ -121,7 +121,7 @@ func findNode(m *yaml.Node, name string) (group *yaml.Node, rest string, at int)
 	return group, rest, -1
 }
 
-func replaceFile(file string, content []byte, secret bool) (err error) {
+func replaceFile(file string, content []byte, secret bool) error {
 	if target, err := filepath.EvalSymlinks(file); err == nil {
 		file = target // the link stays a link
 	}
@@ -132,26 +132,12 @@ func replaceFile(file string, content []byte, secret bool) (err error) {
 	if secret {
 		mode &^= 0o007
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(file), ".rondo-*.yaml")
+	err := statefile.ReplaceWithMode(file, content, mode)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("rewrite %s: the node's user needs write access to the directory %s: %w", file, filepath.Dir(file), fs.ErrPermission)
 	}
 	if err != nil {
 		return fmt.Errorf("rewrite %s: %w", file, err)
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(tmp.Name()) // the error that is returned matters more
-			err = fmt.Errorf("rewrite %s: %w", file, err)
-		}
-	}()
-	_, err = tmp.Write(content)
-	err = errors.Join(err, tmp.Chmod(mode), tmp.Sync(), tmp.Close())
-	if err != nil {
-		return err
-	}
-	if err = os.Rename(tmp.Name(), file); err != nil {
-		return err
-	}
-	return statefile.SyncDir(filepath.Dir(file))
+	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 const (
@@ -71,16 +73,4 @@ func fill(out *os.File, content []byte) error {
 }
 
 // replace writes a file in one step, so that a running node never reads half of it.
-func replace(f file) error {
-	out, err := os.CreateTemp(filepath.Dir(f.path), ".renew-*")
-	if err != nil {
-		return err
-	}
-	if err = errors.Join(out.Chmod(f.mode), fill(out, f.content)); err == nil {
-		err = os.Rename(out.Name(), f.path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(out.Name()))
-	}
-	return nil
-}
+func replace(f file) error { return statefile.ReplaceWithMode(f.path, f.content, f.mode) }

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 
 // File is the file of an export.
@@ -91,9 +93,5 @@ func (f File) publish(temporary string) error {
 			return err
 		}
 	}
-	dir, err := os.Open(filepath.Dir(f.Path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return statefile.SyncDir(filepath.Dir(f.Path))
 }

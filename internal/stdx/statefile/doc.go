@@ -1,3 +1,2 @@
 // Package statefile replaces small files so that a crash or a power cut leaves either the old contents or the new.
-// Only their owner can read the files.
 package statefile

@@ -6,24 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 )
 
-// Replace writes a file, and returns when it is durable.
-func Replace(path string, contents []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(contents)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
-}
+// Replace writes a file that only its owner can read, and returns when it is durable. It replaces a symbolic link, not the link's target.
+func Replace(path string, contents []byte) error { return ReplaceWithMode(path, contents, 0o600) }
 
 // SyncDir makes the names in a directory durable.
 func SyncDir(dir string) error { return SyncDirIn(os.Open, dir) }

@@ -3,10 +3,10 @@ package main
 import (
 	"fmt"
 	"go/format"
-	"os"
 	"strconv"
 	"strings"
 
+	"github.com/rondokv/rondo/internal/stdx/statefile"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -19,11 +19,7 @@ func write(path string, src []byte) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	tmp := path + ".tmp"
-	if err := os.WriteFile(tmp, out, 0o644); err != nil {
-		return err
-	}
-	return os.Rename(tmp, path)
+	return statefile.ReplaceWithMode(path, out, 0o644)
 }
 
 // printTable prints one line for each command and subcommand.
