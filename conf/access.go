@@ -53,7 +53,7 @@ const (
 
 // Lifetime returns Cache as a duration, 0 for none.
 func (r *KeyspaceRule) Lifetime() time.Duration {
-	d, _ := time.ParseDuration(r.Cache)
+	d, _ := ParseDuration(r.Cache)
 	return d
 }
 
@@ -291,6 +291,9 @@ func parseKeyspaces(text string) ([]KeyspaceRule, error) {
 		}
 		if (r.Read == LevelLinear || r.Write == LevelLinear) && (in.Sloppy || r.Cache != "") {
 			return nil, expectedError(fmt.Sprintf("neither sloppy nor cache together with LINEAR for the prefix %q", in.Prefix))
+		}
+		if strings.ContainsAny(r.Cache, "dw") { // a node of 0.8 knows no days or weeks here
+			r.Cache = formatDuration(r.Lifetime())
 		}
 		if in.Sloppy {
 			r.Read, r.Write = sloppy(r.Read), sloppy(r.Write)

@@ -68,7 +68,7 @@ func (c Config) BackupTimes() (every, offset time.Duration) {
 	if at, err := time.Parse(timeOfDay, c.BackupSchedule); err == nil {
 		return day, time.Duration(at.Hour())*time.Hour + time.Duration(at.Minute())*time.Minute
 	}
-	every, _ = time.ParseDuration(c.BackupSchedule) // an empty text is 0
+	every, _ = ParseDuration(c.BackupSchedule) // an empty text is 0
 	return every, 0
 }
 

@@ -256,10 +256,7 @@ func (r span) parse(text string) (time.Duration, bool) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && r.unit > 0 {
 		return time.Duration(n) * r.unit, n >= int64(r.lo/r.unit) && n <= int64(r.hi/r.unit)
 	}
-	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
-		text = strconv.FormatUint(24*days, 10) + "h"
-	}
-	d, err := time.ParseDuration(text)
+	d, err := ParseDuration(text)
 	return d, err == nil && d >= r.lo && d <= r.hi && (r.unit == 0 || d%r.unit == 0)
 }
 

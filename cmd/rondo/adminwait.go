@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
@@ -41,7 +42,7 @@ Exit status: 0 when the ring is healthy, 1 after --timeout or an error.`,
 	}
 	o.bindNode(cmd)
 	cmd.Flags().BoolVar(&healthy, "healthy", false, "wait until the ring is healthy and at rest")
-	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "give up after this time; 0: never")
+	conf.DurationVar(cmd.Flags(), &timeout, "timeout", timeout, "give up after this time; 0: never")
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's last JSON reply, and no progress")
 	return cmd
 }

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -190,8 +188,11 @@ remaining backup needs. It is safe to run during a backup.`,
 	}
 	cmd.Flags().IntVar(&policy.Keep, "keep", 0, "keep this many of the newest finished backups of each cluster; automatic backups count only if they were scheduled")
 	cmd.Flags().Func("older-than", "delete only backups older than this `age`, such as 30d or 12h", func(text string) (err error) {
-		policy.OlderThan, err = parseAge(text)
-		return err
+		policy.OlderThan, err = conf.ParseDuration(text)
+		if err != nil || policy.OlderThan <= 0 {
+			return errors.New("expected an age such as 30d or 12h")
+		}
+		return nil
 	})
 	cmd.Flags().BoolVar(&policy.DryRun, "dry-run", false, "show the result, and delete nothing")
 	return o.bind(cmd)
@@ -210,19 +211,4 @@ func pruneInTurn(ctx context.Context, repo *repository.Repository, policy reposi
 		return err
 	})
 	return done, err
-}
-
-// parseAge reads a positive duration, which may be a number of days.
-func parseAge(text string) (time.Duration, error) {
-	const day = 24 * time.Hour
-	age, err := time.ParseDuration(text)
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		var days int64
-		days, err = strconv.ParseInt(number, 10, 64)
-		age = time.Duration(min(max(days, 0), int64(math.MaxInt64/day))) * day
-	}
-	if err != nil || age <= 0 {
-		return 0, errors.New("expected an age such as 30d or 12h")
-	}
-	return age, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 )
 
@@ -62,9 +63,9 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 	f.IntVar(&o.Clients, "clients", o.Clients, "connections")
 	f.IntVar(&o.Pipeline, "pipeline", o.Pipeline, "commands sent before replies are awaited")
 	f.Int64Var(&o.Requests, "requests", o.Requests, "stop after so many commands; 0 is no limit")
-	f.DurationVar(&o.Duration, "duration", o.Duration, "stop after so long")
+	conf.DurationVar(f, &o.Duration, "duration", o.Duration, "stop after so long")
 	f.Float64Var(&o.Rate, "rate", o.Rate, "commands a second in all, whatever the replies do; 0 is as fast as replies come")
-	f.DurationVar(&o.Timeout, "timeout", o.Timeout, "longest wait for the replies of one pipeline")
+	conf.DurationVar(f, &o.Timeout, "timeout", o.Timeout, "longest wait for the replies of one pipeline")
 	f.Float64Var(&o.ReadRatio, "read-ratio", o.ReadRatio, "share of GETs, 0 to 1; the rest are SETs")
 	f.Int64Var(&o.Keys, "keys", o.Keys, "number of different keys")
 	f.StringVar(&o.KeyPrefix, "key-prefix", o.KeyPrefix, "text before a key's number")
@@ -125,7 +126,7 @@ printed as well: what a change costs, with the machine's noise cancelled out.`,
 	f.Int64Var(&o.Keys, "keys", o.Keys, "number of different keys; a tenth of it of hashes and of sets, a hundredth of 10 KB values")
 	f.IntVar(&o.ValueSize, "value-size", o.ValueSize, "bytes of a value")
 	f.Int64Var(&o.Requests, "requests", o.Requests, "commands of one measurement; 0: duration decides")
-	f.DurationVar(&o.Duration, "duration", o.Duration, "length of one measurement")
+	conf.DurationVar(f, &o.Duration, "duration", o.Duration, "length of one measurement")
 	f.IntVar(&o.ServerCore, "server-core", o.ServerCore, "processor core of the server; -1 is any")
 	f.IntVar(&o.ClientCore, "client-core", o.ClientCore, "processor core of the client; -1 is any")
 	f.StringVar((*string)(&o.Driver), "driver", string(o.Driver), "client that makes the load: raw, redis-benchmark")
@@ -202,8 +203,8 @@ links between the nodes, and prints the round trips and the rate.`,
 	f.IntSliceVar(&o.Pipelines, "pipelines", o.Pipelines, "commands sent before replies are awaited")
 	f.StringSliceVar(&o.Only, "only", nil, "measure only these, such as quorum/set/16 or get; incr_hot (one key for all clients) and transfer (a script on two keys) run only if named")
 	f.IntVar(&o.Rounds, "rounds", o.Rounds, "how often each cell has its turn; medians are printed")
-	f.DurationVar(&o.Duration, "duration", o.Duration, "length of a turn")
-	f.DurationVar(&o.WarmUp, "warm-up", o.WarmUp, "load before each turn that is not counted")
+	conf.DurationVar(f, &o.Duration, "duration", o.Duration, "length of a turn")
+	conf.DurationVar(f, &o.WarmUp, "warm-up", o.WarmUp, "load before each turn that is not counted")
 	f.IntVar(&o.Clients, "clients", o.Clients, "connections")
 	f.Int64Var(&o.Keys, "keys", o.Keys, "number of different keys")
 	f.IntVar(&o.ValueSize, "value-size", o.ValueSize, "bytes of a value")
@@ -239,7 +240,7 @@ type workloadFlags struct {
 func (w *workloadFlags) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringSliceVar(&w.names, "workloads", nil, "measure application workloads: all, or some of "+strings.Join(bench.Workloads(), ", "))
-	f.DurationVar(&w.delay, "delay", bench.DefaultWorkloadOptions().Delay, "round trip between nodes in the second part of --workloads; 0 skips that part")
+	conf.DurationVar(f, &w.delay, "delay", bench.DefaultWorkloadOptions().Delay, "round trip between nodes in the second part of --workloads; 0 skips that part")
 }
 
 func (w *workloadFlags) measure(cmd *cobra.Command, cluster bench.ClusterOptions, page benchPage) error {

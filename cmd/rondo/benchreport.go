@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
@@ -61,7 +62,7 @@ page is written again from such a file.`,
 	f.SortFlags = false
 	f.StringVar(&out, "out", out, "page to write")
 	f.StringVar((*string)(&o.Section), "section", "", "measure only this table: commands, clients, node-death")
-	f.DurationVar(&o.Time, "time", o.Time, "length of all measurements together; starting servers and loading data comes on top")
+	conf.DurationVar(f, &o.Time, "time", o.Time, "length of all measurements together; starting servers and loading data comes on top")
 	f.StringVar(&o.Redis, "redis", o.Redis, "redis-server to compare with")
 	f.StringVar(&o.Rondo, "rondo", o.Rondo, "rondo to measure (default this program)")
 	f.StringVar(&o.Commit, "commit", "", "what it was built from, for the page")

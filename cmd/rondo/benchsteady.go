@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
@@ -47,10 +48,10 @@ Error replies are counted. A wrong or missing value ends the run with status 1.`
 	f.SortFlags = false
 	f.StringSliceVar(&b.runs, "run", []string{string(bench.SteadyNode), string(bench.SteadyLarge), string(bench.SteadyJoin)}, "measurements: node, large, join")
 	f.IntSliceVar(&o.Rates, "rates", nil, "commands a second, for all nodes together; each rate has a zipfian and a uniform step")
-	f.DurationVar(&o.Duration, "duration", o.Duration, "length of a step")
+	conf.DurationVar(f, &o.Duration, "duration", o.Duration, "length of a step")
 	f.Float64Var(&o.Scale, "scale", o.Scale, "factor for the number of keys; it does not change --memory")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "memory of each server, including the page cache")
-	f.DurationVar(&o.IdleLimit, "idle-limit", o.IdleLimit, "longest wait for the compactions after the load")
+	conf.DurationVar(f, &o.IdleLimit, "idle-limit", o.IdleLimit, "longest wait for the compactions after the load")
 	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default this program)")
 	f.StringVar(&o.Against, "against", "", "another rondo to compare with, such as one of an earlier commit")
 	f.StringArrayVar(&o.RondoArgs, "rondo-arg", nil, "further argument of every node; may be given again")

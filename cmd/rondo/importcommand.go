@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/migrate"
 	"github.com/rondokv/rondo/internal/migrate/endpoint"
 	"github.com/rondokv/rondo/internal/migrate/redisconf"
@@ -68,7 +69,7 @@ func newImport(p process) *cobra.Command {
 	flags.BoolVar(&c.live.Flush, "flush", false, "delete all keys of the target first, unless an incomplete import can resume; with --merge, only the keys of this import")
 	flags.StringVar(&c.live.StateDir, "state", "", "directory for the snapshot and the position (default ./rondo-import-HOST-PORT)")
 	flags.BoolVar(&c.live.Once, "once", false, "end as soon as the target has caught up")
-	flags.DurationVar(&c.live.UntilIdle, "until-idle", 0, "end when the source has had no writes for so long, such as 30s; deletions do not count")
+	conf.DurationVar(flags, &c.live.UntilIdle, "until-idle", 0, "end when the source has had no writes for so long, such as 30s; deletions do not count")
 	flags.BoolVar(&c.live.Scan, "scan", false, "copy with SCAN and DUMP, even if the source allows replication")
 	flags.BoolVar(&c.live.NoCompare, "no-compare", false, "end without comparing both sides")
 	flags.BoolVar(&c.live.Overwrite, "overwrite", false, "go on with an import that was complete; its comparison undoes what clients have written to the target since")

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -78,7 +79,7 @@ only on the machine of the node at --addr.`,
 	t.bindNode(cmd)
 	f := cmd.Flags()
 	f.StringVar(&t.password, "password", "", "requirepass of the node or password of --user, needed to see keys and commands (or RONDO_REQUIREPASS)")
-	f.DurationVar(&t.interval, "interval", 2*time.Second, "time between samples")
+	conf.DurationVar(f, &t.interval, "interval", 2*time.Second, "time between samples")
 	f.BoolVar(&t.once, "once", false, "print one sample, measured over a second or over --interval, and exit")
 	f.BoolVar(&t.asJSON, "json", false, "print each sample as one line of JSON")
 	return cmd

@@ -11,6 +11,7 @@ import (
 	"time"
 	_ "time/tzdata" // a container may have no zone files
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -68,20 +69,15 @@ func parseAge(text string) (age time.Duration, _ error) {
 		if m == nil {
 			return 0, errForm
 		}
-		unit, factor := m[2][:1], time.Duration(1)
-		switch {
-		case m[2] == "ms", strings.HasPrefix(m[2], "milli"):
+		unit := m[2][:1]
+		if m[2] == "ms" || strings.HasPrefix(m[2], "milli") {
 			unit = "ms"
-		case unit == "d":
-			unit, factor = "h", 24
-		case unit == "w":
-			unit, factor = "h", 7*24
 		}
-		part, err := time.ParseDuration(cmp.Or(m[1], "1") + unit)
-		if err != nil || part > (limit-age)/factor {
+		part, err := conf.ParseDuration(cmp.Or(m[1], "1") + unit)
+		if err != nil || part > limit-age {
 			return 0, errForm
 		}
-		age, text = age+part*factor, m[3]+text[len(m[0]):]
+		age, text = age+part, m[3]+text[len(m[0]):]
 	}
 	return age, nil
 }

@@ -1,0 +1,17 @@
+package conf
+
+import (
+	"testing"
+	"time"
+)
+
+// A node of 0.8 reads the rules of keyspaces too, with time.ParseDuration.
+func TestLifetimeOfACacheIsKeptAsAGoDuration(t *testing.T) {
+	for text, want := range map[string]string{"90m": "90m", "1.5s": "1.5s", "2w": "336h", "1d12h": "36h"} {
+		rules, err := parseKeyspaces(`[{prefix: "c:", cache: ` + text + `}]`)
+		lifetime, _ := time.ParseDuration(want)
+		if err != nil || rules[0].Cache != want || rules[0].Lifetime() != lifetime {
+			t.Errorf("%s: %+v, %v; want %s", text, rules, err, want)
+		}
+	}
+}
