@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
@@ -183,7 +185,7 @@ func (r *ringRestore) download(ctx context.Context) ([]adminapi.NodeRestore, err
 		if ready == len(p.Nodes) {
 			return p.Nodes, nil
 		}
-		line := fmt.Sprintf("downloading: %s of %s, %d of %d nodes ready", megabytes(uint64(done)), megabytes(uint64(all)), ready, len(p.Nodes))
+		line := fmt.Sprintf("downloading: %s of %s, %d of %d nodes ready", humanize.IBytes(uint64(done)), humanize.IBytes(uint64(all)), ready, len(p.Nodes))
 		if all == 0 {
 			line = "opening the repository"
 		} else if r.reshaped {
@@ -239,7 +241,7 @@ func (r *ringRestore) awaitRestart(ctx context.Context, nodes []adminapi.NodeRes
 func restoreTable(p *adminapi.RestoreStatus, names map[string]string) string {
 	table := "CLIENTS\tNODE IN THE BACKUP\tNEW ID\tSIZE\tNAME\n"
 	for _, l := range p.Nodes {
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Client, l.Member, l.Becomes, megabytes(uint64(l.All)), orDash(names[l.Becomes]))
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Client, l.Member, l.Becomes, humanize.IBytes(uint64(l.All)), orDash(names[l.Becomes]))
 	}
 	served := p.Name
 	if !p.At.IsZero() {
@@ -247,9 +249,9 @@ func restoreTable(p *adminapi.RestoreStatus, names map[string]string) string {
 	}
 	text := aligned(table) + "The cluster serves the backup " + served + ".\n"
 	if p.Absent > 0 && p.Reshaped {
-		text += "The backup lacks " + adminapi.Count(p.Absent, "member", "members") + ", so the keys were restored from the other replicas.\n"
+		text += "The backup lacks " + english.Plural(p.Absent, "member", "members") + ", so the keys were restored from the other replicas.\n"
 	} else if p.Absent > 0 {
-		text += "The backup lacks " + adminapi.Count(p.Absent, "member", "members") + ", so the cluster is degraded. " +
+		text += "The backup lacks " + english.Plural(p.Absent, "member", "members") + ", so the cluster is degraded. " +
 			"Start a new node for each, and run rondo admin node replace.\n" +
 			"To get a healthy cluster of this size instead, restore onto empty nodes with --reshape.\n"
 	}

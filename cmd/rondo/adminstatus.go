@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/ring"
@@ -131,7 +133,7 @@ func ringText(p *adminapi.Ring, wide bool) string {
 	}
 	text := fmt.Sprintf("cluster %s (%s), epoch %d, ring %s\n%s, %d alive · %s of each key (%d configured)\n"+
 		"%d partitions of %d slots: %d with all copies, %d with a majority of them, %d with fewer, %d with none\n",
-		p.Name, p.Cluster, p.Epoch, p.Hash, adminapi.Count(len(p.Members), "node", "nodes"), countAlive(p.Members), adminapi.Count(p.Replicas, "copy", "copies"), p.Configured,
+		p.Name, p.Cluster, p.Epoch, p.Hash, english.Plural(len(p.Members), "node", "nodes"), countAlive(p.Members), english.Plural(p.Replicas, "copy", "copies"), p.Configured,
 		p.Partitions, p.Slots, p.Whole, p.Quorum-p.Whole, p.Minority, p.Dead)
 	if p.Copies != nil {
 		text += copiesText(p.Copies) + "\n"
@@ -168,7 +170,7 @@ func outboxText(members []adminapi.Member) (text string) {
 			}
 		}
 		text += fmt.Sprintf("%s: lag %v, largest outbox %s of %s (%s)\n",
-			adminapi.ReaderName(reader), lag, sizeText(largest.Bytes), sizeText(largest.MaxBytes), adminapi.Count(int(largest.Records), "record", "records"))
+			adminapi.ReaderName(reader), lag, sizeText(largest.Bytes), sizeText(largest.MaxBytes), english.Plural(int(largest.Records), "record", "records"))
 		if age := adminapi.RestorableAge(members); reader == adminapi.ArchiveReader && age > 0 {
 			text += fmt.Sprintf("newest restorable time: %v ago\n", age.Round(time.Second))
 		}
@@ -229,12 +231,7 @@ func versionText(version string, wide bool) string {
 	return orDash(version)
 }
 
-func sizeText(bytes int64) string {
-	if bytes < 1<<30 {
-		return megabytes(uint64(bytes))
-	}
-	return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
-}
+func sizeText(bytes int64) string { return humanize.IBytes(uint64(max(bytes, 0))) }
 
 // plannedText shows the changes under way, and the nodes that wait.
 func plannedText(p adminapi.Ring) string {
@@ -267,7 +264,7 @@ func waitText(p adminapi.Ring) string {
 func movesText(m *adminapi.Member) string {
 	text := "-"
 	if all := m.PartitionsDone + m.PartitionsLeft; all > 0 {
-		text = fmt.Sprintf("%d/%d, %s", m.PartitionsDone, all, megabytes(m.BytesDone))
+		text = fmt.Sprintf("%d/%d, %s", m.PartitionsDone, all, humanize.IBytes(m.BytesDone))
 	}
 	if m.Leaving || m.Departing {
 		text += ", leaving"

@@ -58,7 +58,7 @@ func TestStatusOfAHundredNodesIsShort(t *testing.T) {
 		change func(*ring)
 		want   []string
 	}{
-		"healthy":        {func(*ring) {}, []string{"All 100 nodes are up.", "a 34 34 1.2.3 34000 34.0 GiB 34.0% -"}},
+		"healthy":        {func(*ring) {}, []string{"All 100 nodes are up.", "a 34 34 1.2.3 34000 34 GiB 34.0% -"}},
 		"a rack is down": {each(1, 3, down("")), []string{"Rack b is down, with all its 33 nodes. Next: Start rack b,", "b 33 0 1.2.3 - - 33.0% -"}},
 		"a rack fails":   {each(1, 3, down("link-down")), []string{"Rack b is down", "and 29 more are suspect, each for this reason: it has no link"}},
 		"a node is frozen": {each(56, 100, down("silent")),

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
@@ -119,27 +121,25 @@ func (t movesTotal) line(p adminapi.Ring, was movesTotal, since time.Duration) s
 			fmt.Fprintf(&b, "; %s", waitingText(p))
 		}
 	} else if all := t.done + t.left; all > 0 {
-		fmt.Fprintf(&b, " %s %d/%d partitions, %s copied", bar(t.done, all), t.done, all, megabytes(t.bytesDone))
+		fmt.Fprintf(&b, " %s %d/%d partitions, %s copied", bar(t.done, all), t.done, all, humanize.IBytes(t.bytesDone))
 		if t.bytesLeft > 0 {
-			fmt.Fprintf(&b, ", about %s left", megabytes(t.bytesLeft))
+			fmt.Fprintf(&b, ", about %s left", humanize.IBytes(t.bytesLeft))
 		}
 		if rate := float64(t.bytesDone-min(was.bytesDone, t.bytesDone)) / since.Seconds(); t.left > 0 && was.bytesDone > 0 && since > 0 && rate > 0 {
-			fmt.Fprintf(&b, ", %s/s", megabytes(uint64(rate)))
+			fmt.Fprintf(&b, ", %s/s", humanize.IBytes(uint64(rate)))
 			if t.bytesLeft > 0 {
 				fmt.Fprintf(&b, ", %s to go", time.Duration(float64(t.bytesLeft)/rate*float64(time.Second)).Round(time.Second))
 			}
 		}
 	}
 	if p.Stage != ring.Stable.String() && p.Rate > 0 && p.ETA > 0 { // the queried node copies
-		fmt.Fprintf(&b, "; this node: %s/s, %s to go", megabytes(uint64(p.Rate)), time.Duration(p.ETA*float64(time.Second)).Round(time.Second))
+		fmt.Fprintf(&b, "; this node: %s/s, %s to go", humanize.IBytes(uint64(p.Rate)), time.Duration(p.ETA*float64(time.Second)).Round(time.Second))
 	}
 	if p.Wait != "" {
 		fmt.Fprintf(&b, "  %s", waitText(p))
 	}
 	return b.String()
 }
-
-func megabytes(n uint64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 
 // clearingText says what is left to clear on a stable ring.
 func clearingText(p adminapi.Ring) string {

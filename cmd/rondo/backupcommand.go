@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
@@ -88,13 +89,13 @@ func backupProgress(p *adminapi.BackupStatus) (text string, under bool) {
 	if p.ID != "" && checking == 0 {
 		step = "uploading"
 	}
-	return fmt.Sprintf("%s: %s of %s", step, megabytes(uint64(done)), megabytes(uint64(all))), under
+	return fmt.Sprintf("%s: %s of %s", step, humanize.IBytes(uint64(done)), humanize.IBytes(uint64(all))), under
 }
 
 func backupTable(p *adminapi.BackupStatus) string {
 	table := "NODE\tCLIENTS\tSTATE\tSIZE\tDIRECTORY ON ITS MACHINE\n"
 	for _, l := range p.Nodes {
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, megabytes(uint64(l.All)), orDash(l.Dir))
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, humanize.IBytes(uint64(l.All)), orDash(l.Dir))
 	}
 	for _, l := range p.Missing {
 		table += fmt.Sprintf("%s\t%s\tMISSING\t-\t-\n", l.Node, orDash(l.Client))
@@ -192,7 +193,7 @@ func (o *adminFlags) followUpload(ctx context.Context, p *adminapi.BackupStatus,
 func uploadTable(p *adminapi.BackupStatus, names map[string]string) string {
 	table := "NODE\tCLIENTS\tSTATE\tSIZE\tUPLOADED\tNAME\n"
 	for _, l := range p.Nodes {
-		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, megabytes(uint64(l.All)), megabytes(uint64(l.Uploaded)), orDash(names[l.Node]))
+		table += fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s\n", l.Node, l.Client, l.Stage, humanize.IBytes(uint64(l.All)), humanize.IBytes(uint64(l.Uploaded)), orDash(names[l.Node]))
 	}
 	for _, l := range p.Missing {
 		table += fmt.Sprintf("%s\t%s\tMISSING\t-\t-\t%s\n", l.Node, orDash(l.Client), orDash(names[l.Node]))

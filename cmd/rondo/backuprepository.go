@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -149,7 +149,7 @@ func verifiedError(v *repository.Verified) error {
 	switch {
 	case len(v.Damages) > 0:
 		return fmt.Errorf("found %s. Make a new backup now: it replaces the damaged files that the nodes still have",
-			adminapi.Count(len(v.Damages), "damaged file", "damaged files"))
+			english.Plural(len(v.Damages), "damaged file", "damaged files"))
 	case len(v.Backups) == 0:
 		return errors.New("the repository has no finished backup")
 	}

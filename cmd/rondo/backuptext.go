@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/backup/archive"
 	"github.com/rondokv/rondo/internal/backup/moment"
 	"github.com/rondokv/rondo/internal/backup/repository"
@@ -90,7 +92,7 @@ func backupsTable(all []repository.Backup) string {
 	for _, b := range all {
 		size := "-"
 		if b.Finished {
-			size = megabytes(uint64(b.Bytes()))
+			size = humanize.IBytes(uint64(b.Bytes()))
 		}
 		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%d of %d\t%s\t%s", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), orDash(b.Cluster),
 			len(b.Members), len(b.Members)+len(b.Missing), size, backupState(b))
@@ -192,7 +194,7 @@ func verifiedText(v *repository.Verified) string {
 		}
 		text += fmt.Sprintf("%s %s. It affects: %s\n", d.Key, d.Problem, strings.Join(names, ", "))
 	}
-	text += fmt.Sprintf("Verified %s (%s).", adminapi.Count(v.Files, "file", "files"), megabytes(uint64(v.Bytes)))
+	text += fmt.Sprintf("Verified %s (%s).", english.Plural(v.Files, "file", "files"), humanize.IBytes(uint64(v.Bytes)))
 	if len(v.Damages) == 0 {
 		text += " Nothing is damaged."
 	}
@@ -215,8 +217,8 @@ func prunedText(p repository.Pruned, dryRun bool) string {
 	if dryRun {
 		deleted, kept, is = "Would delete", "Would keep", "would be"
 	}
-	text := backupsTable(p.Deleted) + fmt.Sprintf("%s %s and %s (%s). %s %s.\n", deleted, adminapi.Count(len(p.Deleted), "backup", "backups"),
-		adminapi.Count(p.Files, "file", "files"), megabytes(uint64(p.Bytes)), kept, adminapi.Count(len(p.Kept), "backup", "backups"))
+	text := backupsTable(p.Deleted) + fmt.Sprintf("%s %s and %s (%s). %s %s.\n", deleted, english.Plural(len(p.Deleted), "backup", "backups"),
+		english.Plural(p.Files, "file", "files"), humanize.IBytes(uint64(p.Bytes)), kept, english.Plural(len(p.Kept), "backup", "backups"))
 	for _, e := range p.Earliest {
 		text += fmt.Sprintf("The earliest restorable time %s %s, from the backup %s of the cluster %s.\n", is, moment.Format(e.Time), e.Backup.Name, e.Backup.Cluster)
 	}

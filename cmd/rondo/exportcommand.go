@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -113,7 +114,7 @@ func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 		return err
 	}
 	began, progress := time.Now(), newProgressLine(p.err)
-	f.options.Progress = func(bytes int64) { progress.show("exporting", megabytes(uint64(bytes))) }
+	f.options.Progress = func(bytes int64) { progress.show("exporting", humanize.IBytes(uint64(bytes))) }
 	f.file.Path, f.file.Warn = path, func(text string) { progress.say("Warning: " + text + ".") }
 	var s export.Summary
 	write := func(out io.Writer) (err error) {
@@ -177,8 +178,8 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 }
 
 func (f *exportFlags) report(w io.Writer, s export.Summary, took time.Duration) error {
-	text := fmt.Sprintf("Exported in %.1f s: keys %d, function libraries %d, size %.1f MB. The checksum is correct.\n",
-		took.Seconds(), s.Keys, s.Libraries, float64(s.Bytes)/1e6)
+	text := fmt.Sprintf("Exported in %.1f s: keys %d, function libraries %d, size %s. The checksum is correct.\n",
+		took.Seconds(), s.Keys, s.Libraries, humanize.IBytes(uint64(s.Bytes)))
 	if s.Dropped > 0 {
 		text += fmt.Sprintf("Hash fields that have lost their TTL: %d.\n", s.Dropped)
 	}

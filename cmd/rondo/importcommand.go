@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/conf"
@@ -176,13 +177,13 @@ func importFigures(p migrate.Progress) string {
 	case migrate.Connecting:
 		text = "waiting for the source"
 	case migrate.Receiving:
-		text = megabytes(uint64(p.Done))
+		text = humanize.IBytes(uint64(p.Done))
 	case migrate.Loading:
 		text = fmt.Sprintf("%s, %d keys", percent(p.Done, p.Total), p.Keys)
 	case migrate.Following:
 		text = fmt.Sprintf("%d changes applied, lag %v", p.Changes, p.Lag.Truncate(time.Second))
 		if p.Lag >= time.Second {
-			text += ", " + megabytes(uint64(max(p.Behind, 0))) + " behind"
+			text += ", " + humanize.IBytes(uint64(max(p.Behind, 0))) + " behind"
 		}
 		if p.Stale > 0 {
 			text += fmt.Sprintf(", %d keys to copy again", p.Stale)
@@ -212,7 +213,7 @@ func (c *importCommand) fromFiles(ctx context.Context, path string, target *endp
 		o.Skip = printSkipped(c.progress)
 	}
 	o.Progress = func(p replay.Progress) {
-		read := megabytes(uint64(p.Bytes))
+		read := humanize.IBytes(uint64(p.Bytes))
 		if p.Total >= 0 {
 			read = percent(p.Bytes, p.Total)
 		}

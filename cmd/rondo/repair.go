@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/maintain"
@@ -102,7 +103,7 @@ func copiesText(c *maintain.Copies) string {
 	var parts []string
 	add := func(n int, text string) {
 		if n > 0 {
-			parts = append(parts, adminapi.Count(n, "partition", "partitions")+" "+text)
+			parts = append(parts, english.Plural(n, "partition", "partitions")+" "+text)
 		}
 	}
 	add(c.Level, "in sync")

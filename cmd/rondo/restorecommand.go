@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/founding"
@@ -191,7 +192,7 @@ func everyTenth(w io.Writer) func(done, all int64) {
 			return
 		}
 		said = done * 10 / all
-		_, _ = fmt.Fprintf(w, "%s of %s\n", megabytes(uint64(done)), megabytes(uint64(all))) // progress only
+		_, _ = fmt.Fprintf(w, "%s of %s\n", humanize.IBytes(uint64(done)), humanize.IBytes(uint64(all))) // progress only
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/internal/admin/adminapi"
@@ -77,7 +78,7 @@ func scrubTable(p *adminapi.ScrubStatus) string {
 func scrubText(s *adminapi.NodeScrub) string {
 	var parts []string
 	if s.Running {
-		parts = append(parts, fmt.Sprintf("%s %s of %s", bar(s.Done, s.All), megabytes(s.Done), megabytes(s.All)))
+		parts = append(parts, fmt.Sprintf("%s %s of %s", bar(s.Done, s.All), humanize.IBytes(s.Done), humanize.IBytes(s.All)))
 	}
 	if s.Lost > 0 {
 		parts = append(parts, fmt.Sprintf("damaged rows of %d partitions are being fetched", s.Lost))

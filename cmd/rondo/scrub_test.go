@@ -34,7 +34,7 @@ func TestScrubText(t *testing.T) {
 	}{
 		{maintain.Scrub{}, "nothing is damaged"},
 		{maintain.Scrub{Running: true, Done: 1 << 20, All: 2 << 20}, "[###############...............] 1.0 MiB of 2.0 MiB"},
-		{maintain.Scrub{Running: true}, "[..............................] 0.0 MiB of 0.0 MiB"},
+		{maintain.Scrub{Running: true}, "[..............................] 0 B of 0 B"},
 		{maintain.Scrub{Lost: 4, Damaged: 1}, "damaged rows of 4 partitions are being fetched, damaged rows in 1 places, which no other node can send now"},
 		{maintain.Scrub{Healed: 2}, "nothing is damaged, 2 replaced since the start"},
 	} {

@@ -9,12 +9,12 @@ import (
 	"os"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	_ "github.com/rondokv/rondo/cmd/rondo/internal/malloc" // tunes C's allocator
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/node"
 )
 
@@ -114,7 +114,7 @@ func welcome(info node.Info) string {
 	if d := info.Ring; d != nil {
 		if len(d.Members) > 1 {
 			options = " -c"
-			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %s of each key", d.Name, d.Epoch, len(d.Members), adminapi.Count(info.Replicas, "copy", "copies")))
+			line("cluster", fmt.Sprintf("%s, epoch %d, %d nodes, %s of each key", d.Name, d.Epoch, len(d.Members), english.Plural(info.Replicas, "copy", "copies")))
 		} else {
 			line("copies", "1: standalone; other nodes can join with --join "+info.Advertise)
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/conf"
@@ -239,7 +241,7 @@ func (s recallStep) result() (string, error) {
 			"or end the recall with rondo admin tier resume", s.done, s.nodes, strings.Join(s.faults, "\n"))
 	}
 	return fmt.Sprintf("All data of %s is local.\nRemove tier.location and tier.local-bytes on the recalled nodes before their next start, or use the tier again with rondo admin tier resume\n",
-		adminapi.Count(s.nodes, "node", "nodes")), nil
+		english.Plural(s.nodes, "node", "nodes")), nil
 }
 
 // newTierStores makes the commands that work on the location of a storage tier without a node.
@@ -290,7 +292,7 @@ func storesTable(stores ...tierStore) string {
 		} else if !s.Renewed.IsZero() {
 			used = s.Renewed.UTC().Format("2006-01-02 15:04 MST")
 		}
-		table += fmt.Sprintf("%s\t%s\t%d\t%s\t%s\n", s.Store, orDash(s.Node), s.Objects, megabytes(uint64(s.Bytes)), used)
+		table += fmt.Sprintf("%s\t%s\t%d\t%s\t%s\n", s.Store, orDash(s.Node), s.Objects, humanize.IBytes(uint64(s.Bytes)), used)
 	}
 	return aligned(table)
 }
@@ -374,7 +376,7 @@ of a node that will never run again. A store that was used in the last three min
 			if err := tier.Erase(cmd.Context(), l, store); err != nil {
 				return err
 			}
-			return o.print(s, fmt.Sprintf("Erased the store %s (%s).\n", store, megabytes(uint64(s.Bytes))))
+			return o.print(s, fmt.Sprintf("Erased the store %s (%s).\n", store, humanize.IBytes(uint64(s.Bytes))))
 		},
 	}
 	cmd.Flags().StringVar(&store, "store", "", "the id of the store, from rondo tier list")

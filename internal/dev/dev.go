@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/dev/memshare"
@@ -92,7 +94,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	c.SetCommands(self, o.Args)
 	if !o.JSON {
-		_, _ = fmt.Fprintf(o.Out, "Starting %s ...\n", adminapi.Count(len(c.Nodes), "node", "nodes")) // a closed stdout is no reason to stop
+		_, _ = fmt.Fprintf(o.Out, "Starting %s ...\n", english.Plural(len(c.Nodes), "node", "nodes")) // a closed stdout is no reason to stop
 	}
 	s, err := launch(c, o.Err)
 	if err != nil {
@@ -265,7 +267,7 @@ func (c *Cluster) announce(w io.Writer, asJSON, temporary bool) error {
 	port := func(addr string) string { return addr[strings.LastIndexByte(addr, ':')+1:] }
 	var b strings.Builder
 	fmt.Fprintf(&b, "The cluster is ready: %s, %s of each key. Data and logs are in %s\n\n",
-		adminapi.Count(len(c.Nodes), "node", "nodes"), adminapi.Count(min(c.Replicas, len(c.Nodes)), "copy", "copies"), c.Dir)
+		english.Plural(len(c.Nodes), "node", "nodes"), english.Plural(min(c.Replicas, len(c.Nodes)), "copy", "copies"), c.Dir)
 	const row = "  %-8s %-17s %-17s %-8v %s\n"
 	fmt.Fprintf(&b, row, "NAME", "CLUSTER CLIENTS", "PLAIN CLIENTS", "PID", "SENTINEL")
 	for _, n := range c.Nodes {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/rondokv/rondo/cluster/gossip"
 	"github.com/rondokv/rondo/internal/admin/adminapi"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -78,7 +80,7 @@ func (s *supervisor) failoverNodes(ctx context.Context) ([]Node, error) {
 	}
 	if ring.Replicas < minReplicas {
 		return nil, fmt.Errorf("each key has only %s, so a kill would leave no majority: start a new cluster with --nodes 3 --replicas 3",
-			adminapi.Count(ring.Replicas, "replica", "replicas"))
+			english.Plural(ring.Replicas, "replica", "replicas"))
 	}
 	return up, s.awaitHealthy(ctx, up)
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -73,7 +75,7 @@ func (j *judgement) smallDatacenters() {
 	for _, dc := range slices.Sorted(maps.Keys(j.p.PerDC)) {
 		n := min(j.p.PerDC[dc], len(where(j.p.Members, func(m *Member) bool { return m.DC == dc })))
 		if n > 0 && n < 3 {
-			j.find(Healthy, fmt.Sprintf("Datacenter %s has only %s of each key, so LOCAL_QUORUM fails there while one of its nodes is down.", dc, Count(n, "copy", "copies")), "")
+			j.find(Healthy, fmt.Sprintf("Datacenter %s has only %s of each key, so LOCAL_QUORUM fails there while one of its nodes is down.", dc, english.Plural(n, "copy", "copies")), "")
 		}
 	}
 }

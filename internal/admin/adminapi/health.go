@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/internal/sickness"
 )
@@ -342,7 +344,7 @@ func (j *judgement) allWell() {
 	}
 	j.find(Healthy, fmt.Sprintf("All %d nodes are up.", len(j.p.Members)), "")
 	if j.p.Replicas < 3 {
-		j.find(Healthy, fmt.Sprintf("Each key has only %s, so QUORUM fails while a node is down.", Count(j.p.Replicas, "copy", "copies")), "")
+		j.find(Healthy, fmt.Sprintf("Each key has only %s, so QUORUM fails while a node is down.", english.Plural(j.p.Replicas, "copy", "copies")), "")
 	}
 }
 
@@ -375,7 +377,7 @@ func (j *judgement) change() {
 		j.find(Degraded, "A change of the ring has stalled: "+j.names(stalled)+" made no progress for over a minute.",
 			"Read the logs of "+p.Label(stalled[0].ID)+" and of the other replicas. To look for damaged files: rondo admin scrub --watch")
 	case !stable:
-		j.find(Healthy, fmt.Sprintf("A change of the ring is under way: stage %s, %s.", p.Stage, Count(p.Moving, "partition", "partitions")), follow)
+		j.find(Healthy, fmt.Sprintf("A change of the ring is under way: stage %s, %s.", p.Stage, english.Plural(p.Moving, "partition", "partitions")), follow)
 	case p.Clearing > 0 || slices.ContainsFunc(p.Members, func(m Member) bool { return m.Leaving && m.Alive }):
 		j.find(Healthy, "A change of the ring is ending: the old owners hand over and delete the moved data.", follow)
 	case len(joining) > len(p.strangers()) && p.Auto:
@@ -415,12 +417,9 @@ func (j *judgement) names(members []Member) string {
 func enumerate(words []string) string {
 	const most = 5
 	if len(words) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(words[:most-1], ", "), len(words)-most+1)
+		words = append(words[:most-1:most-1], fmt.Sprintf("%d more", len(words)-most+1))
 	}
-	if last := len(words) - 1; last > 0 {
-		return strings.Join(words[:last], ", ") + " and " + words[last]
-	}
-	return strings.Join(words, "")
+	return english.WordSeries(words, "and")
 }
 
 func where(members []Member, keep func(*Member) bool) (kept []Member) {
@@ -432,15 +431,7 @@ func where(members []Member, keep func(*Member) bool) (kept []Member) {
 	return kept
 }
 
-func partitionsHave(n int) string { return Count(n, "partition has", "partitions have") }
-
-// Count returns a number with the noun that fits it.
-func Count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
+func partitionsHave(n int) string { return english.Plural(n, "partition has", "partitions have") }
 
 // DiskIsFull is the usual value of Member.Unwritable.
 const DiskIsFull = "the disk is full"

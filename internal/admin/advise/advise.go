@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
@@ -226,11 +228,11 @@ func (a *advisor) changing() bool {
 	case f.Stage != "stable" || f.Moving > 0:
 		a.say("moving", "no advice while a plan is running: the ring is %s, and %d partitions are moving", f.Stage, f.Moving)
 	case leaving > 0:
-		a.say("moving", "no advice while %s", plural(leaving, "node is leaving", "nodes are leaving"))
+		a.say("moving", "no advice while %s", english.Plural(leaving, "node is leaving", "nodes are leaving"))
 	case f.Staged > 0:
-		a.say("staged", "no advice while a plan with %s is staged. Commit or abort the plan", plural(f.Staged, "change", "changes"))
+		a.say("staged", "no advice while a plan with %s is staged. Commit or abort the plan", english.Plural(f.Staged, "change", "changes"))
 	case len(f.Waiting) > 0:
-		a.say("waiting", "no advice while %s to be admitted: %s", plural(len(f.Waiting), "node is waiting", "nodes are waiting"), list(f.Waiting))
+		a.say("waiting", "no advice while %s to be admitted: %s", english.Plural(len(f.Waiting), "node is waiting", "nodes are waiting"), list(f.Waiting))
 	default:
 		return false
 	}
@@ -267,13 +269,13 @@ func (a *advisor) grow() bool {
 		}
 		k, enough := a.size(g)
 		if a.l.MaxNodes > 0 && k > room {
-			a.say("bound", "%s, but --max-nodes is %d", plural(k, "more node is needed", "more nodes are needed"), a.l.MaxNodes)
+			a.say("bound", "%s, but --max-nodes is %d", english.Plural(k, "more node is needed", "more nodes are needed"), a.l.MaxNodes)
 			k = max(g.roundDown(max(0, room)), min(room, a.missing(g)))
 		}
 		room -= k
 		a.out.Reasons = append(why, a.out.Reasons...)
 		if !enough {
-			a.say("bound", "%sadding %s is not enough. Ask again after the change", g.in(), plural(k, "node", "nodes"))
+			a.say("bound", "%sadding %s is not enough. Ask again after the change", g.in(), english.Plural(k, "node", "nodes"))
 		}
 		if k > 0 {
 			a.out.Action, a.out.Nodes = Add, a.out.Nodes+k
@@ -290,9 +292,9 @@ func (a *advisor) lacks(g *group) (why []Reason) {
 		why = append(why, Reason{code, g.in() + fmt.Sprintf(format, args...)})
 	}
 	if n := len(g.nodes); n < g.copies {
-		say("few-nodes", "%d replicas of each key are configured, but %s", g.copies, plural(n, "node can hold only one", "nodes can hold only one each"))
+		say("few-nodes", "%d replicas of each key are configured, but %s", g.copies, english.Plural(n, "node can hold only one", "nodes can hold only one each"))
 	} else if n < g.floor(a.l) {
-		say("min-nodes", "%s, but --min-nodes is %d", plural(n, "node is a member", "nodes are members"), a.l.MinNodes)
+		say("min-nodes", "%s, but --min-nodes is %d", english.Plural(n, "node is a member", "nodes are members"), a.l.MinNodes)
 	}
 	if p := g.now.disk; p.over(a.l.Disk) && !g.settling() {
 		say("disk", "%s, node %s would use %s of its disk capacity (%s). The limit is %s", p.after(), p.node.name(), percent(p.share), bytesText(p.node.room), percent(a.l.Disk))
@@ -359,7 +361,7 @@ func (a *advisor) shrink() bool {
 		spare -= gone
 		w := g.worst(left, peak)
 		a.say("spare", "%swith %s removed and one more node or rack lost, the highest disk use would be %s (--disk-low is %s) and the highest peak CPU use %s (--cpu-low is %s)",
-			g.in(), plural(gone, "node", "nodes"), w.disk.text(), percent(a.l.DiskLow), w.cpu.text(), percent(a.l.CPULow))
+			g.in(), english.Plural(gone, "node", "nodes"), w.disk.text(), percent(a.l.DiskLow), w.cpu.text(), percent(a.l.CPULow))
 		a.first()
 	}
 	if n := len(a.out.Remove); n > 0 {

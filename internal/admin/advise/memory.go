@@ -3,6 +3,8 @@ package advise
 import (
 	"fmt"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
@@ -45,7 +47,7 @@ func (a *advisor) warnOfMemory(g *group) {
 		a.say("memory-fits", "%s", text)
 		return
 	}
-	a.say("memory", "%s. On %s, new and absent keys cost disk reads. Add memory or nodes", text, plural(short, "node", "nodes"))
+	a.say("memory", "%s. On %s, new and absent keys cost disk reads. Add memory or nodes", text, english.Plural(short, "node", "nodes"))
 }
 
 // indexesFit reports whether the remaining nodes of a group have the memory for the keys of all its nodes.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // Write writes what to do and why, a line each.
@@ -13,7 +15,7 @@ func (a *Advice) Write(b *strings.Builder) {
 	switch a.Action {
 	case Add:
 		for _, x := range a.Add {
-			fmt.Fprintf(b, "add %s of weight %d%s\n", plural(x.Nodes, "node", "nodes"), x.Weight, x.where())
+			fmt.Fprintf(b, "add %s of weight %d%s\n", english.Plural(x.Nodes, "node", "nodes"), x.Weight, x.where())
 		}
 	case Remove:
 		for _, x := range a.Remove {

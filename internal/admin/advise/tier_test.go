@@ -65,7 +65,7 @@ func TestTableOfTiers(t *testing.T) {
 		}
 		return strings.Join(strings.Fields(b.String()), " ")
 	}
-	if got := text(tieredFacts(func(int, *Member) {})); !strings.HasSuffix(got, "69.0 GiB 530.0 GiB 75 % 42") {
+	if got := text(tieredFacts(func(int, *Member) {})); !strings.HasSuffix(got, "69 GiB 530 GiB 75 % 42") {
 		t.Error(got)
 	}
 	if got := text(usualFacts(3, 3, nil)); strings.Contains(got, "tier") {

@@ -7,6 +7,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 )
 
 // warn adds findings that matter whatever the advice is.
@@ -14,16 +17,16 @@ func (a *advisor) warn() {
 	a.warnOfMembers()
 	f := a.f
 	if f.NoQuorum > 0 {
-		a.say("unavailable", "%s no majority of reachable replicas, so QUORUM reads and writes of those keys fail", plural(f.NoQuorum, "partition has", "partitions have"))
+		a.say("unavailable", "%s no majority of reachable replicas, so QUORUM reads and writes of those keys fail", english.Plural(f.NoQuorum, "partition has", "partitions have"))
 	} else if f.Partial > 0 {
-		a.say("partial", "%s an unreachable replica. If one more node fails, QUORUM may fail", plural(f.Partial, "partition has", "partitions have"))
+		a.say("partial", "%s an unreachable replica. If one more node fails, QUORUM may fail", english.Plural(f.Partial, "partition has", "partitions have"))
 	}
 	a.warnOfSharing()
 	a.warnOfSize()
 	for _, g := range a.groups {
 		if r := countDomains(g.nodes); racked(g.nodes) && r < min(g.copies, len(g.nodes)) {
 			a.say("few-racks", "%s%d replicas of each key share %s, so QUORUM may fail if a rack is lost. Put new nodes in another rack",
-				g.in(), g.copies, plural(r, "rack", "racks"))
+				g.in(), g.copies, english.Plural(r, "rack", "racks"))
 		}
 		a.warnOfWeights(g)
 		a.warnOfHeat(g)
@@ -136,7 +139,7 @@ func (a *advisor) warnOfWeights(g *group) {
 func (a *advisor) warnOfHeat(g *group) {
 	if g.heat.share > 0 && (g.now.cpu.over(a.l.CPULow) || len(g.strained()) > 0) {
 		a.say("hot", "%sabout %s of the load is on %s, and more nodes would not divide that load. rondo admin top shows the hot keys",
-			g.in(), percent(g.heat.share), plural(g.heat.partitions, "partition", "partitions"))
+			g.in(), percent(g.heat.share), english.Plural(g.heat.partitions, "partition", "partitions"))
 		return
 	}
 	if strained := g.strained(); len(strained) > 0 && !g.mostlyStrained() {
@@ -191,7 +194,7 @@ func (p pressure) after() string {
 	}
 	first := p.lost[0]
 	if !first.Alive {
-		return fmt.Sprintf("with %s down", plural(len(p.lost), "node", "nodes"))
+		return fmt.Sprintf("with %s down", english.Plural(len(p.lost), "node", "nodes"))
 	}
 	if len(p.lost) == 1 {
 		return "after the loss of node " + first.name()
@@ -208,27 +211,10 @@ func (p pressure) text() string {
 
 func percent(share float64) string { return strconv.FormatFloat(100*share, 'f', 0, 64) + " %" }
 
-func bytesText(b float64) string {
-	for _, u := range []struct {
-		size float64
-		name string
-	}{{1 << 40, "TiB"}, {1 << 30, "GiB"}, {1 << 20, "MiB"}, {1 << 10, "KiB"}} {
-		if b >= u.size {
-			return strconv.FormatFloat(b/u.size, 'f', 1, 64) + " " + u.name
-		}
-	}
-	return strconv.FormatFloat(b, 'f', 0, 64) + " B"
-}
+func bytesText(b float64) string { return humanize.IBytes(uint64(max(b, 0))) }
 
 func millisText(ms uint64) string {
 	return (time.Duration(min(ms, math.MaxInt32)) * time.Millisecond).Round(time.Second).String()
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + many
 }
 
 // list writes at most ten names.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"github.com/rondokv/rondo/internal/migrate/redisconf"
 )
@@ -91,8 +92,8 @@ func add(list *[]Finding, f Finding) {
 func (r Report) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s, %s\n", redisconf.Printable(r.Source), count(r.Keys, "key"), count(r.Calls, "call"))
-	b.WriteString(redisconf.Wrap(fmt.Sprintf("The statistics cover only the time since the server's start (%s ago) or the last CONFIG RESETSTAT. "+
-		"Commands that are rarer than that are missing.", age(r.UptimeSeconds)), ""))
+	b.WriteString(redisconf.Wrap(fmt.Sprintf("The statistics cover only the time since the server's start (%s) or the last CONFIG RESETSTAT. "+
+		"Commands that are rarer than that are missing.", ago(r.UptimeSeconds)), ""))
 	writeSection(&b, "Will not work", "Nothing was found.", r.WillNotWork)
 	writeSection(&b, "Behaves differently, on a standalone node and in a cluster", "Nothing was found.", r.Differs)
 	writeSection(&b, "Behaves differently in a cluster", "Nothing was found.", r.DiffersInCluster)
@@ -156,21 +157,8 @@ func displayName(command string) string {
 	return strings.ToUpper(strings.ReplaceAll(command, "|", " "))
 }
 
-func count(n int64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return humanize.Comma(n) + " " + noun
-}
+func count(n int64, noun string) string { return english.Plural(int(n), noun, "") }
 
-func age(seconds int64) string {
-	switch d := time.Duration(seconds) * time.Second; {
-	case d >= 48*time.Hour:
-		return count(seconds/86400, "day")
-	case d >= 2*time.Hour:
-		return count(seconds/3600, "hour")
-	case d >= 2*time.Minute:
-		return count(seconds/60, "minute")
-	}
-	return count(seconds, "second")
+func ago(seconds int64) string {
+	return humanize.RelTime(time.Unix(0, 0), time.Unix(max(seconds, 1), 0), "ago", "")
 }

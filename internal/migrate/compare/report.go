@@ -5,6 +5,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // Cause says how a key differs.
@@ -74,7 +76,7 @@ func (r Report) Write(w io.Writer) error {
 			fmt.Fprintf(&b, "  and %d more\n", more)
 		}
 	}
-	fmt.Fprintf(&b, "Compared %s and %s. ", count(r.Keys, "key", "keys"), count(int64(r.Libraries), "function library", "function libraries"))
+	fmt.Fprintf(&b, "Compared %s and %s. ", english.Plural(int(r.Keys), "key", "keys"), english.Plural(r.Libraries, "function library", "function libraries"))
 	switch {
 	case r.Differing > 0:
 		var parts []string
@@ -83,7 +85,7 @@ func (r Report) Write(w io.Writer) error {
 				parts = append(parts, fmt.Sprintf("%s %d", Cause(cause), n))
 			}
 		}
-		fmt.Fprintf(&b, "%s (%s):\n", count(r.Differing, "key differs", "keys differ"), strings.Join(parts, ", "))
+		fmt.Fprintf(&b, "%s (%s):\n", english.Plural(int(r.Differing), "key differs", "keys differ"), strings.Join(parts, ", "))
 		list(r.Differences, r.Differing)
 	case r.Changing > 0:
 		b.WriteString("No key is known to differ.\n")
@@ -91,24 +93,17 @@ func (r Report) Write(w io.Writer) error {
 		b.WriteString("No key differs.\n")
 	}
 	if r.Changing > 0 {
-		fmt.Fprintf(&b, "%s changing and could not be compared. Stop the writes, and compare again:\n", count(r.Changing, "key kept", "keys kept"))
+		fmt.Fprintf(&b, "%s changing and could not be compared. Stop the writes, and compare again:\n", english.Plural(int(r.Changing), "key kept", "keys kept"))
 		list(r.ChangingKeys, r.Changing)
 	}
 	if n := len(r.LibraryDifferences); n > 0 {
-		fmt.Fprintf(&b, "%s:\n  %s\n", count(int64(n), "function library differs", "function libraries differ"), strings.Join(r.LibraryDifferences, "\n  "))
+		fmt.Fprintf(&b, "%s:\n  %s\n", english.Plural(n, "function library differs", "function libraries differ"), strings.Join(r.LibraryDifferences, "\n  "))
 	}
 	for _, note := range r.Notes {
 		fmt.Fprintln(&b, note)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-func count(n int64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // quote returns up to limit bytes of a name or value in a form that is safe to print, and that redis-cli accepts.

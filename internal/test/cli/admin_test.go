@@ -226,7 +226,7 @@ func (c *managedCluster) showsProgress(t *testing.T, i, joiner int) {
 		t.Errorf("%.0f bytes a second", own.Rate)
 	}
 	out := c.mustAdmin(t, i, "ring", "status")
-	for _, want := range []string{"copying", "partitions, ", " MiB copied, about ", c.of(&p, joiner).ID, "a plan by ", " left"} {
+	for _, want := range []string{"copying", "partitions, ", "B copied, about ", c.of(&p, joiner).ID, "a plan by ", " left"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("ring status does not say %q:\n%s", want, out)
 		}

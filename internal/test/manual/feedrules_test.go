@@ -182,7 +182,7 @@ func (f feedRig) fullOutbox() {
 	const notEvicted = "the data is not kept within maxmemory"
 	n.AwaitLog(notEvicted)
 	f.data.await(":0", "exists brief")
-	awaitStatus(f.t, n, `DEGRADED.*a full outbox.*WRONGTYPE.*Next: .*outbox.max-bytes.*feed: lag [1-9].*largest outbox 0\.[1-9] MiB of 0.1 MiB`)
+	awaitStatus(f.t, n, `DEGRADED.*a full outbox.*WRONGTYPE.*Next: .*outbox.max-bytes.*feed: lag [1-9].*largest outbox \d+ KiB of \d+ KiB`)
 	awaitStatus(f.t, n, `"reader": ?"feed",\s*"state": ?"on".*"full": ?true`, "--json")
 	f.data.await("feed_db:15 .*outbox_feed_full:1 ", "info rondo")
 	for _, name := range []string{"enabled", "records", "bytes", "full", "lag_seconds", "delivered_records_total"} {

@@ -38,7 +38,7 @@ func TestImportFromKvrocks(t *testing.T) {
 	}
 	expectRun(t, false, "missing 2507", "compare", s.url, s.target.url())
 	s.start()
-	s.ends(true, "Compared 2507 keys")
+	s.ends(true, "Compared 2,507 keys")
 	for command, want := range map[string]string{
 		"DBSIZE": "2507", "GET key2500": "v", "HLEN hash": "2500", "LINDEX list 2499": "2500", "SCARD set": "2500", "ZCOUNT zset 7.1 7.1": "1",
 		"BITPOS bits 1": "100", "PEXPIRETIME brief": farAway, "XLEN events": "2499", "XPENDING events g": "[1102 1-1 1102-1 [[ann 2] [bob 1100]]]",
@@ -50,13 +50,13 @@ func TestImportFromKvrocks(t *testing.T) {
 	s.source.do(0, "", "DEL key1; XADD events 9000-1 f v")
 	s.target.do(1, "key2", "SET K v")
 	s.start("--overwrite")
-	s.ends(true, "Compared 2506 keys")
+	s.ends(true, "Compared 2,506 keys")
 	s.expect(0, "XLEN events", "2500")
 	s.expect(1, "DBSIZE", "0")
 
 	s.source.do(0, "doc", "JSON.SET K $ 1")
 	expectRun(t, false, `"doc": the key is missing`, "compare", s.url, s.target.url())
 	s.start("--overwrite")
-	s.ends(true, "Compared 2507 keys")
+	s.ends(true, "Compared 2,507 keys")
 	s.expect(0, "JSON.GET doc", "1")
 }
