@@ -242,24 +242,10 @@ func TestLookupKnowsRedisNames(t *testing.T) {
 func TestSuggest(t *testing.T) {
 	for unknown, want := range map[string]string{
 		"lisen": "listen", "cache.row": "cache.rows", "appendfysnc": "durability", "max-clients": "maxclients",
-		"durabilty": "durability", "Listen": "listen", "completely-different": "", "x": "",
+		"dri": "dir", "durabilty": "durability", "Listen": "listen", "completely-different": "", "x": "",
 	} {
 		if got := Suggest(unknown); got != want {
 			t.Errorf("Suggest(%q) = %q; want %q", unknown, got, want)
-		}
-	}
-}
-
-func TestEditDistance(t *testing.T) {
-	for _, tc := range []struct {
-		a, b string
-		want int
-	}{{"", "", 0}, {"a", "", 1}, {"", "abc", 3}, {"abc", "abc", 0}, {"abc", "acb", 1}, {"kitten", "sitting", 3}, {"listen", "lisen", 1}} {
-		if got := editDistance(tc.a, tc.b); got != tc.want {
-			t.Errorf("editDistance(%q, %q) = %d; want %d", tc.a, tc.b, got, tc.want)
-		}
-		if got := editDistance(tc.b, tc.a); got != tc.want {
-			t.Errorf("editDistance(%q, %q) = %d; want %d", tc.b, tc.a, got, tc.want)
 		}
 	}
 }

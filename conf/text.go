@@ -1,15 +1,15 @@
 package conf
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // maxFileBytes bounds a configuration file.
@@ -22,7 +22,7 @@ type text struct {
 	crlf  bool     // lines ended as on Windows
 }
 
-// readText reads a file that is UTF-8 or UTF-16, with a byte-order mark or without.
+// readText reads a file that is UTF-8, or UTF-16 with a byte-order mark.
 func readText(file string) (text, error) {
 	t, err := decodeFile(file)
 	if err != nil {
@@ -37,7 +37,7 @@ func readText(file string) (text, error) {
 }
 
 // ReadLines returns the lines of a configuration file of another program, without their ends and without a byte-order mark. UTF-16
-// becomes UTF-8. The bytes of any other encoding stay as they are.
+// with a mark becomes UTF-8. The bytes of any other encoding stay as they are.
 func ReadLines(file string) ([]string, error) {
 	t, err := decodeFile(file)
 	return t.lines, err
@@ -56,31 +56,17 @@ func decodeFile(file string) (text, error) {
 	if len(b) > maxFileBytes {
 		return text{}, fmt.Errorf("configuration file %s: longer than %s", file, FormatSize(maxFileBytes))
 	}
-	whole := fromUTF16(b)
+	whole, _, err := transform.String(unicode.BOMOverride(transform.Nop), string(b))
+	if err != nil {
+		return text{}, fmt.Errorf("configuration file %s: %w", file, err)
+	}
+	if strings.ContainsRune(whole, 0) {
+		return text{}, fmt.Errorf("configuration file %s: it has zero bytes, as UTF-16 without a byte-order mark does. Save the file as UTF-8", file)
+	}
 	t := text{file: filepath.Base(file), crlf: strings.Contains(whole, "\r\n")}
-	whole = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(whole, "\ufeff"))
+	whole = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(whole)
 	t.lines = strings.Split(whole, "\n")
 	return t, nil
-}
-
-// fromUTF16 is b as UTF-8 if a byte-order mark or the zero beside the first letter says that it is UTF-16, else b as it is.
-func fromUTF16(b []byte) string {
-	var order binary.ByteOrder
-	switch {
-	case len(b) < 2 || len(b)%2 != 0:
-		return string(b)
-	case bytes.HasPrefix(b, []byte{0xff, 0xfe}), b[0] != 0 && b[1] == 0:
-		order = binary.LittleEndian
-	case bytes.HasPrefix(b, []byte{0xfe, 0xff}), b[0] == 0 && b[1] != 0:
-		order = binary.BigEndian
-	default:
-		return string(b)
-	}
-	units := make([]uint16, 0, len(b)/2)
-	for ; len(b) > 0; b = b[2:] {
-		units = append(units, order.Uint16(b))
-	}
-	return string(utf16.Decode(units))
 }
 
 // source names line i, which counts from 0.

@@ -87,11 +87,16 @@ func TestEncodingsOfAFile(t *testing.T) {
 	for name, content := range map[string]string{
 		"byte-order mark": "\ufeff" + text, "CRLF": strings.ReplaceAll(text, "\n", "\r\n"), "CR": strings.ReplaceAll(text, "\n", "\r"),
 		"UTF-16 LE": utf16With(binary.LittleEndian, "\ufeff"+text), "UTF-16 BE": utf16With(binary.BigEndian, "\ufeff"+text),
-		"UTF-16 LE without mark": utf16With(binary.LittleEndian, text), "UTF-16 BE without mark": utf16With(binary.BigEndian, text),
 	} {
 		l, err := Load(nil, fileWith(t, content), nil)
 		if err != nil || l.MaxClients != 50 || l.Rack != "Zürich" || l.CacheRows != gb || l.Source("cache.rows") != "rondo.yaml:5" {
 			t.Errorf("%s: %v: %d, %q, %d from %s", name, err, l.MaxClients, l.Rack, l.CacheRows, l.Source("cache.rows"))
+		}
+	}
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		_, err := Load(nil, fileWith(t, utf16With(order, text)), nil)
+		if err == nil || !strings.Contains(err.Error(), "UTF-16 without a byte-order mark") {
+			t.Errorf("%v without a mark: %v", order, err)
 		}
 	}
 }

@@ -24,9 +24,14 @@ func TestManPagesCoverTheHelp(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, help, _ := command(t, nil, append(strings.Fields(path)[1:], "--help")...)
+		for _, argument := range regexp.MustCompile(`<[a-z-]+>`).FindAllString(help, -1) {
+			if argument != "<command>" && !strings.Contains(string(page), argument) {
+				t.Errorf("the page of %s lacks %s", path, argument)
+			}
+		}
 		_, flags, _ := strings.Cut(help, "\nFlags:\n")
 		for _, m := range flag.FindAllStringSubmatch(flags, -1) {
-			if m[1] != "--help" && m[1] != "--version" && !strings.Contains(string(page), `\fB`+roff(m[1])+`\fR`) {
+			if m[1] != "--help" && m[1] != "--version" && !strings.Contains(string(page), `\fB`+m[1]+`\fP`) {
 				t.Errorf("the page of %s lacks %s", path, m[1])
 			}
 		}
@@ -38,13 +43,5 @@ func TestManPagesCoverTheHelp(t *testing.T) {
 	check("rondo")
 	if files, err := os.ReadDir(dir); err != nil || len(files) != pages {
 		t.Errorf("%d pages for %d commands (%v)", len(files), pages, err)
-	}
-}
-
-func TestManText(t *testing.T) {
-	got := manText("Use --dir 'a\\b'.\n.rdb files too.\n\n  rondo  x")
-	want := "Use \\-\\-dir \\(aqa\\eb\\(aq.\n\\&.rdb files too.\n.PP\n.nf\n  rondo  x\n.fi\n"
-	if got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -275,7 +275,7 @@ func TestEncodings(t *testing.T) {
 		"BOM and CRLF":       "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
 		"CR":                 strings.ReplaceAll(text, "\n", "\r"),
 		"UTF-16LE":           wide(binary.LittleEndian, "\ufeff"+text),
-		"UTF-16BE":           wide(binary.BigEndian, text),
+		"UTF-16BE":           wide(binary.BigEndian, "\ufeff"+text),
 		"comment in Latin-1": strings.ReplaceAll(text, "ü", "\xfc"),
 		"concatenated":       strings.ReplaceAll(text, "timeout", "\ufefftimeout") + "\x1a",
 	} {
