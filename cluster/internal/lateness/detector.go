@@ -61,6 +61,7 @@ type Detector struct {
 	needed   dynamo.Time // when the latest tick asked for the next; 0: it did not
 	lag      peak        // of these ticks
 	promptAt dynamo.Time // when delayed ends
+	forgetAt dynamo.Time // when forgetLocked is due
 }
 
 type verdict struct {
@@ -147,7 +148,11 @@ func (d *Detector) Receiving(from object.NodeID, ms []wire.Message) {
 }
 
 // Received ends a call of Receiving.
-func (d *Detector) Received(from object.NodeID) { d.peer(from).handling.Add(-1) }
+func (d *Detector) Received(from object.NodeID) {
+	if p := d.peer(from); p.handling.Add(-1) < 0 { // the peer was forgotten just as Receiving began
+		p.handling.Add(1)
+	}
+}
 
 // Down ends the wait for a peer whose link has failed.
 func (d *Detector) Down(id object.NodeID) {
@@ -197,9 +202,14 @@ func (d *Detector) judge(now dynamo.Time) (overdue []object.NodeID) {
 	d.needed = 0
 	if d.expired.Load() {
 		d.promptAt = now + delayedFor
+		d.delayed.Store(true) // first, so that Prompt is never true in between
+		d.expired.Store(false)
 	}
 	d.delayed.Store(now < d.promptAt)
-	d.expired.Store(false)
+	if now >= d.forgetAt {
+		d.forgetAt = now + gapsLast
+		d.forgetLocked(now)
+	}
 	for _, p := range d.all {
 		d.observe(p, now)
 	}
@@ -221,6 +231,19 @@ func (d *Detector) judge(now dynamo.Time) (overdue []object.NodeID) {
 		d.o.NeedTick()
 	}
 	return overdue
+}
+
+// forgetLocked removes the peers that are not up and have no effect on any verdict, such as former members.
+func (d *Detector) forgetLocked(now dynamo.Time) {
+	up, peers := d.o.Witnesses(), map[object.NodeID]*peer{}
+	d.all = slices.DeleteFunc(d.all, func(p *peer) bool {
+		idle := p.since == 0 && p.open.Load() == 0 && p.handling.Load() == 0 && now > max(p.answeredAt, p.lateUntil)+gapsLast
+		return idle && !slices.Contains(up, p.id)
+	})
+	for _, p := range d.all {
+		peers[p.id] = p
+	}
+	d.peers.Store(&peers)
 }
 
 func (d *Detector) publish(late []verdict) {

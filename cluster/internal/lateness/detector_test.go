@@ -1,6 +1,9 @@
 package lateness
 
 import (
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
@@ -174,5 +177,39 @@ func TestJitter(t *testing.T) {
 	w.pass(32*ms, 1, 2)
 	if !w.Overdue(1) {
 		t.Error("a frozen peer is not overdue although the network has been calm")
+	}
+}
+
+func TestFormerMemberIsForgotten(t *testing.T) {
+	const former = 7
+	w := newWorld()
+	w.request(former)
+	w.Down(former)
+	w.pass(3*gapsLast, 1, 2)
+	if peers := *w.peers.Load(); len(w.all) != 2 || len(peers) != 2 || peers[former] != nil {
+		t.Errorf("%d peers are visited, of %v", len(w.all), peers)
+	}
+}
+
+func TestExpiryDuringATickCounts(t *testing.T) {
+	for round := range 100 {
+		w := newWorld()
+		var ticker sync.WaitGroup
+		var ticking, stop atomic.Bool
+		ticker.Go(func() {
+			for !stop.Load() {
+				w.Tick(w.now)
+				ticking.Store(true)
+			}
+		})
+		for !ticking.Load() {
+			runtime.Gosched()
+		}
+		w.Expired()
+		stop.Store(true)
+		ticker.Wait()
+		if w.Prompt() {
+			t.Fatalf("round %d: the expiry was lost", round)
+		}
 	}
 }

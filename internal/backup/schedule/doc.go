@@ -3,7 +3,9 @@
 // Invariants:
 //
 //   - Nothing expires unless Settings.Keep is set.
-//   - A backup expires only if a later whole backup is older than Settings.Keep. So every time within Keep stays restorable.
+//   - The cluster keeps its backups within Keep, its newest undamaged backup before Keep, and its newest whole backup before Keep.
+//     So every time within Keep stays restorable.
+//   - No backup expires until a whole backup is older than Keep.
 //
 // The package is pure. Package adminhttp reads the repository, and carries the decisions out.
 // docs/design/backup.md#the-schedule has the design.
