@@ -364,6 +364,9 @@ func (f Format) Raise() error { return f.raiseTo(formatOf08) }
 // Finish gives the directory IdentityFormat, so that release 0.8 refuses it too.
 func (f Format) Finish() error { return f.raiseTo(IdentityFormat) }
 
+// Finished reports whether the directory has IdentityFormat.
+func (f Format) Finished() bool { return f.id.get().format() == IdentityFormat }
+
 func (f Format) raiseTo(format uint32) error {
 	if f.id.get().format() >= format {
 		return nil

@@ -19,9 +19,20 @@ import (
 )
 
 const (
-	manifestName    = "BACKUP.json"
-	manifestVersion = 7 // 2: the rows are of store format 4. 3: of store format 8. From 4 on: they may have the forms of that feature level
-	rowsName        = "rows"
+	manifestName = "BACKUP.json"
+	rowsName     = "rows"
+)
+
+// A release refuses a manifest whose version is above its own. So each new store format needs a new version.
+//
+//	2       the rows are of store format 4
+//	3       of store format 8
+//	4 to 6  they may have the forms of the feature level with that number
+//	7       of feature level 7 or 8: releases 0.7 and 0.8 both write this version
+//	8       of feature level 9, since the store has format 16
+const (
+	manifestVersion     = 8
+	manifestVersionOf08 = 7 // written until the upgrade is finished, so that 0.8 can restore the backup
 )
 
 // Manifest says what a backup is of.

@@ -106,7 +106,10 @@ func (t *Taking) take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	copied(ring)
-	m.Version = manifestVersion
+	m.Version = manifestVersionOf08
+	if engine.NewFormat(store).Finished() { // asked after the copy, because the upgrade may have finished meanwhile
+		m.Version = manifestVersion
+	}
 	known := new(checksums)
 	if t.Staged {
 		known = readChecksums(t.Dir, m.Node)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
 )
 
@@ -46,4 +48,29 @@ func TestOnlyUnchangedTablesAreNotReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("a damaged file", 2, 11)
+}
+
+// Release 0.8 restores a manifest of version 7, and refuses a later version.
+func TestManifestVersionFollowsTheStoreFormat(t *testing.T) {
+	if engine.IdentityFormat != 16 {
+		t.Fatal("a new store format needs a new manifestVersion")
+	}
+	dir := t.TempDir()
+	s := open(t, dir)
+	defer func() { _ = s.Close() }()
+	expect := func(name string, version int) {
+		t.Helper()
+		taking := Taking{Name: name, Dir: dir, Progress: none}
+		if _, err := taking.Take(t.Context(), s, func(*founding.Document) {}); err != nil {
+			t.Fatal(err)
+		}
+		if m, err := Read(Where(dir, name)); err != nil || m.Version != version {
+			t.Errorf("%s: %+v, %v; want version %d", name, m, err, version)
+		}
+	}
+	expect("unfinished", 7)
+	if err := engine.NewFormat(s).Finish(); err != nil {
+		t.Fatal(err)
+	}
+	expect("finished", 8)
 }
