@@ -61,7 +61,8 @@ func decodeFile(file string) (text, error) {
 		return text{}, fmt.Errorf("configuration file %s: %w", file, err)
 	}
 	if strings.ContainsRune(whole, 0) {
-		return text{}, fmt.Errorf("configuration file %s: it has zero bytes, as UTF-16 without a byte-order mark does. Save the file as UTF-8", file)
+		return text{}, fmt.Errorf("configuration file %s: not text: it has zero bytes, like a binary file or UTF-16 without a byte-order mark. "+
+			"Save the settings as UTF-8", file)
 	}
 	t := text{file: filepath.Base(file), crlf: strings.Contains(whole, "\r\n")}
 	whole = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(whole)

@@ -122,8 +122,6 @@ func (r *reader) line(line, place, beside string) error {
 	d := Directive{Place: place}
 	words, ok := resp.SplitWords([]byte(cutComment(line)))
 	switch {
-	case strings.ContainsRune(line, 0):
-		return d.errorf("the file is not text; expected a redis.conf")
 	case !ok:
 		return d.errorf("a quote is not closed, or no space follows the closing quote")
 	case len(words) == 0:
