@@ -45,7 +45,7 @@ func TestKeysWithElementsAreOneKey(t *testing.T) { synctest.Test(t, testKeysWith
 
 func testKeysWithElementsAreOneKey(t *testing.T) {
 	store := newHeldStore()
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	names := b.hashes(0)
 	for i := range 100 {
 		names = append(names, fmt.Sprint("key", i))
@@ -58,7 +58,7 @@ func testKeysWithElementsAreOneKey(t *testing.T) {
 		}
 	}
 	b.node.Close()
-	b = start(t, withoutSides(t, store), nil, b.node.Latest()) // which counts the keys anew
+	b = start(t, withoutSides(t, store), b.node.Latest()) // which counts the keys anew
 	defer b.node.Close()
 	b.counted()
 	if n, _ := b.node.Keyspace().Size(keyspace.All, 0); int(n) != len(names) {
@@ -82,7 +82,7 @@ func TestElementsGoWithTheirKey(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := start(t, newHeldStore(), nil, 0)
+				b := start(t, newHeldStore(), 0)
 				defer b.node.Close()
 				ttl := time.Duration(0)
 				if name == "expired" {
@@ -143,7 +143,7 @@ func TestReadElementsGoWithTheirKey(t *testing.T) {
 	for _, ttl := range []time.Duration{0, time.Second} {
 		t.Run(fmt.Sprint("ttl ", ttl), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := start(t, newHeldStore(), nil, 0)
+				b := start(t, newHeldStore(), 0)
 				defer b.node.Close()
 				for _, n := range hashSizes {
 					b.hash("k", n, ttl)
@@ -172,7 +172,7 @@ func TestReadElementsGoWithTheirKey(t *testing.T) {
 func TestReplacedElementsGo(t *testing.T) { synctest.Test(t, testReplacedElementsGo) }
 
 func testReplacedElementsGo(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	for _, n := range hashSizes {
 		b.hash("k", n, 0)

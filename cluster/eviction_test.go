@@ -31,7 +31,7 @@ func TestLimit(t *testing.T) {
 	} {
 		t.Run(tc.policy.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := start(t, newHeldStore(), nil, 0)
+				b := start(t, newHeldStore(), 0)
 				defer b.node.Close()
 				for i := range hot {
 					b.set(0, fmt.Sprint("hot", i), "v", 100*time.Hour)
@@ -79,7 +79,7 @@ func TestLimit(t *testing.T) {
 func TestLimitHoldsWritersUp(t *testing.T) { synctest.Test(t, testLimitHoldsWritersUp) }
 
 func testLimitHoldsWritersUp(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	const some, writers = 2000, 8
 	each := testseed.Size(5*some, some/2)
@@ -115,7 +115,7 @@ func testLimitHoldsWritersUp(t *testing.T) {
 // One large element among many small ones counts as what it is.
 func TestLimitWithOneLargeElement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.node.evictor.SetLimit(evict.Limit{Bytes: 1 << 20, Policy: evict.AllKeysLRU.String(), Samples: 5})
 		b.hash("log", 3000, 0)
@@ -136,7 +136,7 @@ func TestLimitWithOneLargeElement(t *testing.T) {
 func TestFullAtOnce(t *testing.T) { synctest.Test(t, testFullAtOnce) }
 
 func testFullAtOnce(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	b.node.evictor.SetLimit(evict.Limit{Bytes: 100_000})
 	for i := range 500 {
@@ -156,7 +156,7 @@ func testFullAtOnce(t *testing.T) {
 // A hash whose fields have all expired is evicted before any live key, and does not count as an evicted key.
 func TestDeadHashesAreEvictedFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.node.stop() // the sweep would be first
 		for i := range 20 {
@@ -192,7 +192,7 @@ func (failingDeletes) Delete(keys []object.RowKey) []error {
 // evictorWith runs a second evictor for a node with so many keys, whose limit is half of their size.
 func evictorWith(t *testing.T, keys int, wrap func(evict.Node) evict.Node) (*evict.Evictor, func(key string, bytes int)) {
 	store := newHeldStore()
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	t.Cleanup(b.node.Close)
 	for i := range keys {
 		b.set(0, fmt.Sprint("k", i), "v", 0)
@@ -344,7 +344,7 @@ func TestWhichKeysSurvive(t *testing.T) {
 }
 
 func wantSurvivors(t *testing.T, policy evict.Policy, hot, cold population, known bool) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	if known {
 		b.limit(policy, 1<<30)
@@ -366,7 +366,7 @@ func wantSurvivors(t *testing.T, policy evict.Policy, hot, cold population, know
 func TestRandomEvictionIsEven(t *testing.T) {
 	for _, policy := range []evict.Policy{evict.AllKeysRandom, evict.VolatileRandom} {
 		synctest.Test(t, func(t *testing.T) {
-			b := start(t, newHeldStore(), nil, 0)
+			b := start(t, newHeldStore(), 0)
 			defer b.node.Close()
 			all := []population{
 				{prefix: "a", keys: 400, slots: 1, ttl: time.Hour},
@@ -391,7 +391,7 @@ func TestRandomEvictionIsEven(t *testing.T) {
 func TestFewKeysExpire(t *testing.T) {
 	for policy := evict.VolatileLRU; policy <= evict.VolatileTTL; policy++ {
 		synctest.Test(t, func(t *testing.T) {
-			b := start(t, newHeldStore(), nil, 0)
+			b := start(t, newHeldStore(), 0)
 			defer b.node.Close()
 			counters := population{prefix: "counter", keys: 2000, slots: 4}
 			pages := population{prefix: "page", keys: 12, slots: 4, ttl: time.Hour, bytes: 10_000}
@@ -418,7 +418,7 @@ func TestCandidatesAreCheckedAgain(t *testing.T) {
 		ttl    time.Duration
 	}{{evict.AllKeysLRU, time.Hour}, {evict.VolatileRandom, 0}, {evict.VolatileTTL, 9 * time.Hour}} {
 		inBubble(t, tc.policy.String(), func(t *testing.T) {
-			b := start(t, newHeldStore(), nil, 0)
+			b := start(t, newHeldStore(), 0)
 			defer b.node.Close()
 			b.limit(tc.policy, 1<<30)
 			saved := population{prefix: "saved", keys: 30, slots: 1, ttl: time.Hour}
@@ -518,7 +518,7 @@ func (p primaryOfHot) IsPrimary(slot object.Slot) bool {
 // A primary whose keys are all in use waits while other primaries evict idle keys. It evicts its own keys if they do not.
 func TestPrimaryOfUsedKeysYields(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		hot, cold := population{prefix: "hot", keys: 100, slots: 1}, population{prefix: "cold", keys: 400, slots: 1}
 		hot.write(b)
@@ -579,7 +579,7 @@ func TestLimitWhereOthersEvict(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := newHeldStore()
-				b := start(t, store, nil, 0)
+				b := start(t, store, 0)
 				defer b.node.Close()
 				b.set(0, "lasting", "v", 0)
 				host := primaryOfSome{slots: map[object.Slot]bool{}}

@@ -59,7 +59,7 @@ func (l *expiryLog) of(name string) string {
 // A key that is looked at too early lives on, with its expiry. One that has expired is told of once.
 func TestOnlyExpiredKeysEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.set(0, "k", "v", time.Hour)
 		b.set(0, "for ever", "v", 0)
@@ -326,7 +326,7 @@ func (b *bench) expiring(name string, fields, expire int) {
 // The sweep removes fields that have expired, many at once or one by one, and a key with its last field.
 func TestExpiredFieldsGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.expiring("some", 10, 3)
 		b.expiring("all", 10, 10)
@@ -355,7 +355,7 @@ func TestExpiredFieldsGo(t *testing.T) {
 // A standalone node removes expired keys and fields on a full disk too, although removing some fields of a hash stores its key row.
 func TestExpiryOnFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		var log expiryLog
 		b.node.Expirer().NotifyRemovals(log.removed)
@@ -394,7 +394,7 @@ func (l *rowLog) Changed(keys [][]byte, _ any) {
 // Clients keep copies of hashes, so they must hear when fields go.
 func TestExpiredFieldsAreToldOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.expiring("some", 10, 3)
 		var log rowLog
@@ -410,7 +410,7 @@ func TestExpiredFieldsAreToldOf(t *testing.T) {
 // Where nothing removes them, scans do not show a key of which only expired fields are left.
 func TestScansLeaveOutExpiredHashes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.expiring("some", 10, 3)
 		b.expiring("all", 10, 10)
@@ -442,7 +442,7 @@ func (o *counting) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 // What it took a walk to find out is known to the next who asks, and the next write stores it.
 func TestCountAfterExpiryLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.expiring("h", 2000, 5)
 		b.node.stop() // the sweep
@@ -726,10 +726,10 @@ func (b *bench) wantPurged() {
 
 func TestPurgeResumesAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		b.trimmedLog()
 		b.node.Close()
-		b = start(t, b.store, nil, object.HLC(b.raise.Load()))
+		b = start(t, b.store, object.HLC(b.raise.Load()))
 		defer b.node.Close()
 		time.Sleep(2 * expiry.SearchTick)
 		b.wantPurged()

@@ -74,7 +74,7 @@ func (c *flushCount) Flushed()            { c.Add(1) }
 // The first partition always gets tombstones, so that tracking clients are notified.
 func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, notified := start(t, newHeldStore(), nil, 0), new(flushCount)
+		b, notified := start(t, newHeldStore(), 0), new(flushCount)
 		defer func() { b.node.Close() }()
 		b.node.WatchRows(notified)
 		for _, step := range []struct {
@@ -96,7 +96,7 @@ func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {
 			}
 		}
 		b.node.Close()
-		b = start(t, b.store, nil, b.node.Latest())
+		b = start(t, b.store, b.node.Latest())
 		for db := range inventory.AllDBs.All() {
 			_, first := b.get(db, "a")
 			if _, second := b.get(db, "ab"); first || second || b.node.counts.Keys(db) != 0 {
@@ -109,7 +109,7 @@ func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {
 // A crash could undo the deletion, and keep the flush.
 func TestFlushCoversDeletionsThatAreNotDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		b.set(0, "a", "v", 0)
 		synctest.Wait()
@@ -143,12 +143,14 @@ func TestStandaloneFlushDropsRows(t *testing.T) {
 		"disk full": func(b *bench) { b.node.writable = func() error { return errors.New("full") } },
 		"not counted": func(b *bench) {
 			b.node.counts.BeginRecount()
-			b.node.counts.Clear(0)
+			for slot := range object.Slot(object.SlotCount) {
+				b.node.counts.Replace(slot, 0, keyspace.Tally{}, 0)
+			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := start(t, newHeldStore(), nil, 0)
+				b := start(t, newHeldStore(), 0)
 				defer b.node.Close()
 				b.set(0, "a", "v", 0)
 				synctest.Wait()

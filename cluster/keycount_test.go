@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -106,7 +105,7 @@ func (b *bench) writeAtRandom(r *rand.Rand) {
 func TestSizeIsExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(1, 2))
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer func() { b.node.Close() }()
 		writes := testseed.Size(250, 30)
 		for round := range 6 {
@@ -117,14 +116,10 @@ func TestSizeIsExact(t *testing.T) {
 			time.Sleep(4 * time.Second)
 			b.wantExactSize("after expiry")
 			b.node.Close()
-			counts := b.node.counts.Save()
 			if round%3 > 0 {
 				withoutSides(t, b.store)
 			}
-			if round%2 == 1 {
-				counts = nil
-			}
-			b = start(t, b.store, counts, b.node.Latest())
+			b = start(t, b.store, b.node.Latest())
 			b.writeAtRandom(r) // perhaps while the keys are being counted
 			b.wantExactSize("after a restart")
 		}
@@ -136,12 +131,12 @@ func TestCountWholeChunks(t *testing.T) { synctest.Test(t, testCountWholeChunks)
 
 func testCountWholeChunks(t *testing.T) {
 	for _, keys := range []int{keycount.StepRows, 2 * keycount.StepRows} {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		for i := range keys {
 			b.set(0, fmt.Sprintf("%05dx", i), "v", 0) // all in one slot
 		}
 		b.node.Close()
-		b = start(t, withoutSides(t, b.store), nil, b.node.Latest())
+		b = start(t, withoutSides(t, b.store), b.node.Latest())
 		b.counted()
 		b.node.Close()
 		if got := b.node.counts.Keys(0); got != int64(keys) {
@@ -181,7 +176,7 @@ func withoutSizes(t *testing.T, s *heldStore) {
 // Collections of older store formats get their size in the background, also while they are written.
 func TestOldCollectionsAreMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		for _, name := range []string{"idle", "written", "replaced", "deleted"} {
 			b.hash(name, 1000, 0)
 		}
@@ -189,11 +184,11 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		b.node.Close()
 		withoutSizes(t, b.store)
 
-		b = start(t, b.store, nil, b.node.Latest()) // with stored counts nothing is measured in the background
+		b = start(t, b.store, b.node.Latest()) // with stored counts nothing is measured in the background
 		measure := func(name string, meanwhile func()) {
 			t.Helper()
 			key := object.AppendRowKey(nil, b.node.secret, slotOf(name), object.KeyRef{Name: []byte(name)}, nil)
-			wait, err := b.node.counter.Measure(t.Context(), key, meanwhile)
+			wait, err := b.node.counter.ToUpgrade(t.Context(), b.node.view.PartitionOf(slotOf(name)), meanwhile).Measure(key)
 			if wait != nil {
 				err = wait()
 			}
@@ -210,51 +205,51 @@ func TestOldCollectionsAreMeasured(t *testing.T) {
 		})
 		b.node.Close()
 
-		b = start(t, withoutSides(t, b.store), []byte{1}, b.node.Latest()) // counts of format 1
+		b = start(t, withoutSides(t, b.store), b.node.Latest())
 		defer b.node.Close()
 		b.wantExactSize("after the upgrade")
 	})
 }
 
-// Digests that follow writes, flushes and expiry equal those of a recount, also after a start with counts that have no digests.
+// Digests that follow writes, flushes and expiry equal those of a recount.
 func TestDigestsFollowTheRows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, r := start(t, newHeldStore(), nil, 0), rand.New(rand.NewPCG(1, 2))
+		b, r := start(t, newHeldStore(), 0), rand.New(rand.NewPCG(1, 2))
 		b.set(2, "lasting", "v", 0)
 		b.node.Close()
 		for range 3 {
-			b = start(t, withoutSides(t, b.store), savedWithoutDigests(&b.node.counts), b.node.Latest())
+			b = start(t, withoutSides(t, b.store), b.node.Latest())
 			for range 200 {
 				b.writeAtRandom(r)
 			}
 			time.Sleep(5 * time.Second) // of the bubble's clock: keys expire
 			b.wantExactSize("after expiry")
 			b.node.Close()
-			followed := b.node.counts.Save()
-			b = start(t, withoutSides(t, b.store), nil, b.node.Latest())
+			followed := listCounts(&b.node.counts)
+			b = start(t, withoutSides(t, b.store), b.node.Latest())
 			synctest.Wait()
 			b.node.Close()
-			if followed == nil || string(followed) != string(b.node.counts.Save()) {
+			if followed == nil || !slices.Equal(followed, listCounts(&b.node.counts)) {
 				t.Fatal("a recount gives other counts or digests")
 			}
 		}
 	})
 }
 
-// savedWithoutDigests encodes counts in format 2.
-func savedWithoutDigests(c *keyspace.Counts) []byte {
-	b := []byte{2}
+// listCounts describes the counts and the digest of each slot that has keys. It returns nil while keys are being counted.
+func listCounts(c *keyspace.Counts) (lines []string) {
+	if !c.Complete() {
+		return nil
+	}
+	lines = []string{}
 	for db := range uint8(object.DBCount) {
-		b = binary.AppendVarint(b, c.Keys(db))
 		for slot := object.Slot(0); slot < object.SlotCount && c.Keys(db) > 0; slot++ {
-			in := c.In(slot, db)
-			b = binary.AppendVarint(b, in.Keys)
-			if in.Keys > 0 {
-				b = binary.AppendVarint(binary.AppendVarint(b, in.Expires), in.Bytes)
+			if in := c.In(slot, db); in.Keys != 0 {
+				lines = append(lines, fmt.Sprint(db, slot, in, c.Digest(slot, db)))
 			}
 		}
 	}
-	return b
+	return lines
 }
 
 // wantExactIndex checks that the expiry index has one entry for each expiring row, and no other.
@@ -279,7 +274,7 @@ func wantExactIndex(t *testing.T, n *Node, when string) {
 
 func TestIndexDoesNotGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, r := start(t, newHeldStore(), nil, 0), rand.New(rand.NewPCG(3, 4))
+		b, r := start(t, newHeldStore(), 0), rand.New(rand.NewPCG(3, 4))
 		defer b.node.Close()
 		for i := range testseed.Size(400, 100) {
 			b.writeAtRandom(r)
@@ -315,7 +310,7 @@ func TestWrongInventoryIsRebuilt(t *testing.T) {
 		"missing entries": {object.Write{Key: []byte{object.SpaceExpiry}, End: []byte{object.SpaceExpiry + 1}}, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := start(t, newHeldStore(), nil, 0)
+			b := start(t, newHeldStore(), 0)
 			for i := range 100 {
 				b.set(0, fmt.Sprintf("%05dx", i), "v", time.Hour)
 			}
@@ -323,7 +318,7 @@ func TestWrongInventoryIsRebuilt(t *testing.T) {
 			if _, err := b.store.Apply([]object.Write{c.damage}); err != nil {
 				t.Fatal(err)
 			}
-			b = start(t, b.store, nil, b.node.Latest())
+			b = start(t, b.store, b.node.Latest())
 			defer b.node.Close()
 			for _, want := range []bool{c.checked, false} {
 				synctest.Wait()
@@ -340,7 +335,7 @@ func TestWrongInventoryIsRebuilt(t *testing.T) {
 // A string row has an expiry in its bytes, but needs no entry. It must not outlive a flushed key whose expiry is dropped.
 func TestInventoryOfDetachedString(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, slot := start(t, newHeldStore(), nil, 0), slotOf("00000x")
+		b, slot := start(t, newHeldStore(), 0), slotOf("00000x")
 		defer b.node.Close()
 		b.set(0, "00000x", strings.Repeat("v", rows.DefaultStringBytes+1), time.Hour)
 		synctest.Wait()
@@ -366,7 +361,7 @@ func TestInventoryOfDetachedString(t *testing.T) {
 func TestEveryDueRowIsFound(t *testing.T) { synctest.Test(t, testEveryDueRowIsFound) }
 
 func testEveryDueRowIsFound(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	b.node.sweeper.CatchUp() // the finder now expects no entry
 	for i := range 20 {
 		b.set(0, fmt.Sprintf("%05d%c", i, 'a'+i%2*20), "v", time.Duration(1+i)*time.Hour)

@@ -22,7 +22,7 @@ func testUnreadableDatabaseRow(t *testing.T) {
 	if _, err := store.Apply([]object.Write{{Key: object.AppendDatabaseKey(nil, 0, 0), Row: []byte("garbage")}}); err != nil {
 		t.Fatal(err)
 	}
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	defer b.node.Close()
 	next := object.Slot(benchSlots()) // the first slot of the second partition
 	for slot, bad := range map[object.Slot]bool{0: true, next - 1: true, next: false} {
@@ -59,7 +59,7 @@ func (b *bench) scanAll(db uint8, count int) []string {
 func TestScanSeesEveryKeyOnce(t *testing.T) { synctest.Test(t, testScanSeesEveryKeyOnce) }
 
 func testScanSeesEveryKeyOnce(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	var want []string
 	for i := range 500 {
@@ -98,7 +98,7 @@ func TestFlush(t *testing.T) {
 
 func testFlush(t *testing.T, db int, value string, others, restart bool) {
 	store := newHeldStore()
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	for i := range 50 {
 		b.set(0, "key"+strconv.Itoa(i), value, 0)
 		if others {
@@ -121,7 +121,7 @@ func testFlush(t *testing.T, db int, value string, others, restart bool) {
 	}
 	if restart {
 		b.node.Close()
-		b = start(t, store, nil, b.node.Latest())
+		b = start(t, store, b.node.Latest())
 	}
 	defer b.node.Close()
 	time.Sleep(2 * time.Minute) // the background task finishes

@@ -59,7 +59,7 @@ func (b *bench) runJoint(write bool, keys ...string) (string, error) {
 func TestJointIsOneBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newHeldStore()
-		b := start(t, store, nil, 0)
+		b := start(t, store, 0)
 		defer b.node.Close()
 		b.set(0, "b", "5", 0)
 		store.held = true
@@ -97,7 +97,7 @@ func TestJointIsOneBatch(t *testing.T) {
 func TestJointsOfTwoPipelines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newHeldStore()
-		b := start(t, store, nil, 0)
+		b := start(t, store, 0)
 		defer b.node.Close()
 		store.held = true
 		var read, write [2]*Call
@@ -171,7 +171,7 @@ func TestProgramLocksPartitionsAsItFindsThem(t *testing.T) {
 }
 
 func testProgramLocksPartitionsAsItFindsThem(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	b.set(0, "b", "5", 0)
 	o := newFindingOp("cccc", "zzzzzzzzz", "b", "c", "dd")
@@ -193,7 +193,7 @@ func TestOvertakenProgramTakesALaterStamp(t *testing.T) {
 }
 
 func testOvertakenProgramTakesALaterStamp(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	var other object.Stamp
 	o := newFindingOp("cccc", "b")
@@ -212,7 +212,7 @@ func TestProgramThatIsAlwaysOvertakenGetsAllLocks(t *testing.T) {
 }
 
 func testProgramThatIsAlwaysOvertakenGetsAllLocks(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	o := newFindingOp("a", "bb", "ccc", "dddd", "eeeee", "ffffff")
 	o.onFind = func() { b.set(0, "zzzzzzzzz", "5", 0) }
@@ -228,7 +228,7 @@ func TestProgramsThatFindEachOthersPartitions(t *testing.T) {
 }
 
 func testProgramsThatFindEachOthersPartitions(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	var began, ended sync.WaitGroup
 	began.Add(2)
@@ -249,7 +249,7 @@ func TestJointRefused(t *testing.T) { synctest.Test(t, testJointRefused) }
 
 func testJointRefused(t *testing.T) {
 	store := newHeldStore()
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	defer b.node.Close()
 	if saw, err := b.runJoint(true, "a", "bb", "ccc"); saw != "[0 0 0]" || err != nil {
 		t.Fatal(saw, err)
@@ -282,7 +282,7 @@ func TestDeferredCallsOfAStandaloneNode(t *testing.T) {
 }
 
 func testDeferredCallsOfAStandaloneNode(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	var calls [3]*Call
 	var ops [3]*sumOp
@@ -322,7 +322,7 @@ func TestCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
 }
 
 func testCallGivesUpWhileNodesJoinAndLeave(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	c, _ := joint(true, "a", "bb")
 	c.Multi.Program = flappingProgram{b.node}

@@ -69,11 +69,11 @@ func needVirtualTime(t testing.TB) {
 	}
 }
 
-func start(t testing.TB, store *heldStore, counts []byte, ceiling object.HLC) *bench {
+func start(t testing.TB, store *heldStore, ceiling object.HLC) *bench {
 	needVirtualTime(t)
 	b := &bench{t: t, store: store}
 	n, err := NewNode(Options{
-		Store: store, ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, Counts: counts, Ceiling: ceiling,
+		Store: store, ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, Ceiling: ceiling,
 		SlotsPerPartition: benchSlots(),
 		RaiseCeiling:      func(h object.HLC) error { b.raise.Store(int64(h)); return nil },
 	})
@@ -135,7 +135,7 @@ func (b *bench) get(db uint8, name string) (string, bool) {
 func TestStepsSeeEachOther(t *testing.T) { synctest.Test(t, testStepsSeeEachOther) }
 
 func testStepsSeeEachOther(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	b.set(0, "a", "1", 0)
 	for range 3 {
@@ -160,7 +160,7 @@ func TestStampsRiseAndStayBelowTheCeiling(t *testing.T) {
 
 func testStampsRiseAndStayBelowTheCeiling(t *testing.T) {
 	ceiling := object.HLCOf(time.Now().Add(time.Hour).UnixMilli())
-	b := start(t, newHeldStore(), nil, ceiling)
+	b := start(t, newHeldStore(), ceiling)
 	defer b.node.Close()
 	var last object.Stamp
 	for i := range 200 {
@@ -178,7 +178,7 @@ func testStampsRiseAndStayBelowTheCeiling(t *testing.T) {
 func TestTicksAreReserved(t *testing.T) { synctest.Test(t, testTicksAreReserved) }
 
 func testTicksAreReserved(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	var mu sync.Mutex
 	seen := map[object.HLC]bool{}
@@ -208,7 +208,7 @@ func testTicksAreReserved(t *testing.T) {
 func TestReadWaitsForTheWriteItSaw(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newHeldStore()
-		b := start(t, store, nil, 0)
+		b := start(t, store, 0)
 		defer b.node.Close()
 		store.held = true
 		w, _ := b.call("a", true, func(m *object.Mutation, _ *object.Input) { m.Set(0, []byte("x"), 0) })
@@ -237,7 +237,7 @@ func TestReadWaitsForTheWriteItSaw(t *testing.T) {
 func TestCrossedPipelinesFinish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newHeldStore()
-		b := start(t, store, nil, 0)
+		b := start(t, store, 0)
 		defer b.node.Close()
 		store.held = true
 		set := func(m *object.Mutation, _ *object.Input) { m.Set(0, []byte("v"), 0) }
@@ -264,7 +264,7 @@ func TestFailedCommitFailsItsReaders(t *testing.T) { synctest.Test(t, testFailed
 
 func testFailedCommitFailsItsReaders(t *testing.T) {
 	store := newHeldStore()
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	defer b.node.Close()
 	store.fail = errBroken
 	w, _ := b.call("a", true, func(m *object.Mutation, _ *object.Input) { m.Set(0, []byte("x"), 0) })
@@ -279,7 +279,7 @@ func testFailedCommitFailsItsReaders(t *testing.T) {
 
 func TestExpiredKeysAreSweptAndCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		for i := range 10 {
 			b.set(0, fmt.Sprint("k", i), "v", time.Duration(i%2)*5*time.Second)
@@ -300,7 +300,7 @@ func TestCountsSurviveAnUpgrade(t *testing.T) { synctest.Test(t, testCountsSurvi
 
 func testCountsSurviveAnUpgrade(t *testing.T) {
 	store := newHeldStore()
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	if n, err := b.node.Keyspace().Size(keyspace.All, 0); n != 0 || err != nil {
 		t.Fatalf("an empty store: %d keys, %v", n, err)
 	}
@@ -310,34 +310,24 @@ func testCountsSurviveAnUpgrade(t *testing.T) {
 	b.counted()
 	b.node.Close()
 	want := b.node.Keyspace().Databases()
-	saved := b.node.counts.Save()
-	if saved == nil {
-		t.Fatal("nothing saved")
+
+	b = start(t, withoutSides(t, store), b.node.Latest())
+	// Writes continue while keys are being counted.
+	for i := range 300 {
+		b.set(0, fmt.Sprint("key", i*3), "w", time.Duration(i*3%2)*time.Hour)
 	}
-	for name, counts := range map[string][]byte{"clean": saved, "unclean": nil, "garbage": {1, 2, 3}} {
-		b := start(t, withoutSides(t, store), counts, b.node.Latest())
-		if name == "clean" {
-			if _, err := b.node.Keyspace().Size(keyspace.All, 0); err != nil {
-				t.Fatal(err)
-			}
-		}
-		// Writes continue while keys are being counted.
-		for i := range 300 {
-			b.set(0, fmt.Sprint("key", i*3), "w", time.Duration(i*3%2)*time.Hour)
-		}
-		b.counted()
-		b.node.Close()
-		if got := b.node.Keyspace().Databases(); got != want {
-			t.Fatalf("%s: %+v, want %+v", name, got, want)
-		}
-		total := int64(0)
-		for s := range object.SlotCount {
-			n, _ := b.node.Keyspace().SlotSize(object.Slot(s))
-			total += n
-		}
-		if total != want[0].Keys {
-			t.Fatalf("%s: slots hold %d keys", name, total)
-		}
+	b.counted()
+	b.node.Close()
+	if got := b.node.Keyspace().Databases(); got != want {
+		t.Fatalf("%+v, want %+v", got, want)
+	}
+	total := int64(0)
+	for s := range object.SlotCount {
+		n, _ := b.node.Keyspace().SlotSize(object.Slot(s))
+		total += n
+	}
+	if total != want[0].Keys {
+		t.Fatalf("slots hold %d keys", total)
 	}
 }
 

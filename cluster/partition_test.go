@@ -36,7 +36,7 @@ func setX(m *object.Mutation, _ *object.Input) { m.Set(0, []byte("x"), 0) }
 func TestLevels(t *testing.T) { synctest.Test(t, testLevels) }
 
 func testLevels(t *testing.T) {
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	for _, c := range []struct {
 		level quorum.Level
@@ -74,7 +74,7 @@ func TestRefusedByTheStore(t *testing.T) { synctest.Test(t, testRefusedByTheStor
 
 func testRefusedByTheStore(t *testing.T) {
 	store := newHeldStore()
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	defer b.node.Close()
 	b.set(0, "a", "old", 0)
 	store.refuse = errBroken
@@ -104,7 +104,7 @@ func testRefusedByTheStore(t *testing.T) {
 func TestOneSequenceOfBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newHeldStore()
-		b := start(t, store, nil, 0)
+		b := start(t, store, 0)
 		defer b.node.Close()
 		b.set(0, "a", "v", time.Second)
 		time.Sleep(2 * time.Second) // the sweeper removes the key: batch 2
@@ -141,7 +141,7 @@ func TestOneSequenceOfBatches(t *testing.T) {
 func TestCoreLearnsWhatIsDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := newHeldStore()
-		b := start(t, store, nil, 0)
+		b := start(t, store, 0)
 		defer b.node.Close()
 		store.held = true
 		w, o := b.call("a", true, setX)
@@ -182,7 +182,7 @@ func mustCall(b *bench, name string) *Call {
 // The times that a step issues and reads are both the present.
 func TestStepsFollowTheClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), nil, 0)
+		b := start(t, newHeldStore(), 0)
 		defer b.node.Close()
 		for range 3 {
 			time.Sleep(5 * time.Second)
@@ -202,7 +202,7 @@ func TestRowAheadOfTheClock(t *testing.T) { synctest.Test(t, testRowAheadOfTheCl
 func testRowAheadOfTheClock(t *testing.T) {
 	for _, ahead := range []time.Duration{3 * time.Second, time.Hour} {
 		store := newHeldStore()
-		b := start(t, store, nil, 0)
+		b := start(t, store, 0)
 		slot := slotOf("a")
 		at := object.HLCOf(time.Now().Add(ahead).UnixMilli())
 		row := object.KeyRow{Value: object.Value{Stamp: object.Stamp{HLC: at, Node: 7, Inc: 7}, Kind: object.ValueBytes, Bytes: []byte("v")}}
@@ -229,7 +229,7 @@ func testFlushKeepsWhatItCannotRead(t *testing.T) {
 	if _, err := store.Apply([]object.Write{{Key: key, Row: []byte("garbage")}}); err != nil {
 		t.Fatal(err)
 	}
-	b := start(t, store, nil, 0)
+	b := start(t, store, 0)
 	defer b.node.Close()
 	b.counted()
 	for _, db := range []int{0, -1} {
@@ -251,7 +251,7 @@ func testIdlePartitionsHoldLittle(t *testing.T) {
 	if core+whole > 2<<10 {
 		t.Error("more than 2 KiB a partition")
 	}
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	last := func() weak.Pointer[Call] {
 		c := mustCall(b, "a")
@@ -275,7 +275,7 @@ func testEmptyNodeHoldsLittle(t *testing.T) {
 		return int64(m.HeapAlloc)
 	}
 	before := heap()
-	b := start(t, newHeldStore(), nil, 0)
+	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	b.run(mustCall(b, "a"))
 	held := heap() - before

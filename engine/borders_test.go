@@ -67,7 +67,7 @@ func TestOlderTablesAreSplit(t *testing.T) {
 	dir, s := storeBesideState(t, w)
 	mixTables(t, s)
 	s = mustOpen(t, dir, small(Options{}))
-	compaction.Manual{Tables: &s.tables, CanFlush: s.canFlush, Complain: func(text string) { t.Fatal(text) }}.SplitAtBorders(t.Context())
+	compaction.Manual{Tables: &s.tables, CanFlush: s.canFlush, Complain: func(text string) { t.Fatal(text) }}.UpgradeTables(t.Context())
 	noError(t, s.Close())
 	damageStored(t, dir, w.Row[100:116])
 	damageStored(t, dir, w.Row[200:216]) // two bits cannot be corrected

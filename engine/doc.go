@@ -43,10 +43,11 @@
 //
 // The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; moveMark
 // moves the high-water mark; runFlush flushes the write buffer, and RunSort sorts its long slots; the reclaimer,
-// FlattenStaircases and SplitAtBorders start manual compactions; others remove old logs and take in new tables; with a tier,
+// FlattenStaircases and UpgradeTables start manual compactions; others remove old logs and take in new tables; with a tier,
 // its mover and the Gate run too. docs/design/storage.md gives the reasons.
 //
 // The parts of a Store are the internal packages writebuffer, compaction and damage, which share the definitions of package layout.
+// Package upgrade lists the store formats, and has their migrations.
 // Package logfs is the file system below Pebble, package verify checks its files, and package lookup reads single rows from them.
 //
 // This package is no replica: it knows nothing of stamps, merging, owners of slots or consistency levels.

@@ -38,10 +38,9 @@ const (
 //
 // Invariant: a head matches its key row, because one batch changes both. Any head may be missing.
 type keyHeads struct {
-	tiered  bool
-	allowed atomic.Bool                           // by the format: older releases would not update a head
-	read    func(dst, key []byte) ([]byte, error) // returns a row as it is stored
-	used    atomic.Bool                           // there may have been a head since the start
+	tiered bool
+	read   func(dst, key []byte) ([]byte, error) // returns a row as it is stored
+	used   atomic.Bool                           // there may have been a head since the start
 
 	passed    atomic.Pointer[func(at int64) bool] // see UseHeads
 	scratches sync.Pool                           // of *headScratch
@@ -81,9 +80,8 @@ func (h *keyHeads) key(row []byte) []byte { return appendHeadKey(nil, h.tiered, 
 
 // openHeads deletes the heads from before a tier was added or removed, because writes would outdate them.
 func (s *Store) openHeads() error {
-	h, format := &s.heads, s.id.get().format()
+	h := &s.heads
 	h.tiered, h.read = s.tiering.on(), s.stored
-	h.allowed.Store(format > formatOf05 || h.tiered && format > formatOf04)
 	_, some := s.storedHeads(h.tiered)
 	h.used.Store(some)
 	others, some := s.storedHeads(!h.tiered)
@@ -114,9 +112,6 @@ func (h *keyHeads) standIn() bool { return h.inUse() && h.tiered }
 
 // mayGet is the quick part of derive.
 func (h *keyHeads) mayGet(key, row []byte) bool {
-	if !h.allowed.Load() {
-		return false
-	}
 	suits := len(row)+object.PeekDetached(row) > object.MinHeadString
 	if h.tiered {
 		_, suits = object.PeekExpiry(row)

@@ -106,21 +106,6 @@ func TestHeadsFollowTheirRows(t *testing.T) {
 	}
 }
 
-func TestOlderFormatHasNoHeads(t *testing.T) {
-	t.Parallel()
-	w := newTiered(t)
-	noError(t, w.id.update(func(id *identity) { id.Deferred = formatOf04 }))
-	w.options.DeferFormat = true
-	w.reopen()
-	for _, want := range []bool{false, true} {
-		w.set(object.Write{Key: tieredKey(1), Row: expiringRow(5)})
-		if got := w.heads.mayHave(tieredKey(1)); got != want {
-			t.Errorf("format %d has a head: %v", w.id.get().format(), got)
-		}
-		noError(t, NewFormat(w.Store).Raise())
-	}
-}
-
 func TestOnlyPackedHeadLacksElements(t *testing.T) {
 	t.Parallel()
 	w := newTiered(t)
@@ -369,22 +354,6 @@ func TestReadAddsAMissingHead(t *testing.T) {
 	w.compare()
 	mustApply(t, w.Store, w.next(1, 10))
 	w.compare()
-}
-
-func TestStringHeadsWaitForTheFormat(t *testing.T) {
-	t.Parallel()
-	w := newTiered(t, func(o *Options) { o.Tier, o.DeferFormat = nil, true })
-	noError(t, w.id.update(func(id *identity) { id.Deferred = formatOf05 }))
-	w.reopen()
-	key, v := tieredKey(1), stringVersion{1, 1000}
-	w.set(object.Write{Key: key, Row: v.row()})
-	noError(t, w.Flush())
-	w.check(key)
-	if storedHead(t, w.Store, key) != nil {
-		t.Fatal("there is a head that release 0.5 would not update")
-	}
-	noError(t, NewFormat(w.Store).Raise())
-	awaitHead(t, w.Store, key, v)
 }
 
 func TestTierHasNoStringHeads(t *testing.T) {

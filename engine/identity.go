@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -17,34 +16,14 @@ import (
 	"github.com/rondokv/rondo/engine/internal/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
-
-// IdentityFormat is the latest version of the directory's layout. A directory gets it only from Format.Finish.
-//
-//	1  no write buffer
-//	2  key rows go through it
-//	3  all data rows do
-//	4  key rows have the size of their elements
-//	5  a string may be stored as pages, which an older build would take for a missing key
-//	6  partitions have registers, whose promises and committed entries an older build would ignore
-//	7  registers have entries of transactions over several slots, which an older build cannot read
-//	8  the catalog has users and passwords, without which an older build would let deleted users in
-//	9  the cluster may use feature level 2, whose messages and entries an older build cannot read; the log has entries of registers
-//	10 the cluster may use feature level 3; side rows hold the counts, the expiry index and the journal
-//	11 the cluster may use feature level 4, whose data types an older build would take for missing keys
-//	12 the cluster may use feature level 5: large strings are detached from their key rows, and JSON rows hold whole subtrees
-//	13 the cluster may use feature level 6; keys with long strings have heads; JSON documents may have detached markers
-//	14 the cluster may use feature level 7; stamps may be of narrow eras; the store may have an outbox
-//	15 the cluster may use feature level 8
-//	16 the upgrade from release 0.8 is finished, so the store may have the forms of feature level 9
-const IdentityFormat = 16
 
 const (
 	identityName = "RONDO"
 	slotStride   = 4096 // two slots never share a sector or a page
 	slotLen      = 112
-	slotLen1     = 104 // of format 1, which has no First
 )
 
 var identityMagic = [8]byte{'R', 'O', 'N', 'D', 'O', 'D', 'I', 'R'}
@@ -67,13 +46,17 @@ type identity struct {
 	Boot        uint64         // hash of the kernel's boot id, 0 = unknown
 	Durability  Durability
 	Flags       uint8
-	Deferred    uint32 // the older format that the slot keeps; 0: it has IdentityFormat
-	Sides       bool   // the side rows match the data rows
+	Finished    bool // the slot has format upgrade.Latest, and otherwise upgrade.Unfinished
+	Sides       bool // the side rows match the data rows
 }
 
 func (id *identity) appendTo(dst []byte) []byte {
 	b := append(make([]byte, 0, slotLen), identityMagic[:]...)
-	b = binary.BigEndian.AppendUint32(b, id.format())
+	format := uint32(upgrade.Unfinished)
+	if id.Finished {
+		format = upgrade.Latest
+	}
+	b = binary.BigEndian.AppendUint32(b, format)
 	b = binary.BigEndian.AppendUint32(b, slotLen)
 	for _, v := range [...]uint64{
 		id.Seq, uint64(id.Node), id.Secret.K0, id.Secret.K1, uint64(id.Incarnation), uint64(id.Ceiling),
@@ -100,14 +83,14 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 	if len(b) < slotLen || [8]byte(b[:8]) != identityMagic {
 		return id, 0, errSlot
 	}
-	n := slotLen
-	switch f := binary.BigEndian.Uint32(b[8:]); {
-	case f > IdentityFormat:
-		return id, f, errSlot
-	case f == 1:
-		n = slotLen1
+	format := binary.BigEndian.Uint32(b[8:])
+	if format > upgrade.Latest {
+		return id, format, errSlot
 	}
-	if _, ok := layout.CutCRC(b[:n]); !ok {
+	if err := upgrade.Slot(b).Upgrade(); err != nil {
+		return id, 0, err
+	}
+	if _, ok := layout.CutCRC(b[:slotLen]); !ok {
 		return id, 0, errSlot
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(b[16+8*i:]) }
@@ -115,10 +98,8 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 		Seq: u(0), Node: object.NodeID(u(1)), Secret: object.Secret{K0: u(2), K1: u(3)},
 		Incarnation: object.Incarnation(u(4)), Ceiling: object.HLC(u(5)),
 		Mark: u(6), Synced: logfs.Position{Num: u(7), Offset: u(8)}, Boot: u(9),
-		Durability: Durability(b[96]), Flags: b[97], Sides: b[98] == 1, Deferred: deferredFormat(binary.BigEndian.Uint32(b[8:])),
-	}
-	if n == slotLen {
-		id.First = binary.BigEndian.Uint64(b[100:])
+		Durability: Durability(b[96]), Flags: b[97], Sides: b[98] == 1, Finished: format == upgrade.Latest,
+		First: binary.BigEndian.Uint64(b[100:]),
 	}
 	return id, 0, nil
 }
@@ -129,8 +110,6 @@ type identityFile struct {
 	latch *logfs.Latch
 	// damaged is set when one of two slots that should both be there could not be read.
 	damaged bool
-	// raised is set once an update has stored a format above formatOf03. Writers cannot wait for mu, which is held during a sync.
-	raised atomic.Bool
 	// wanted is a ceiling that the next update stores, whoever makes it; 0: none.
 	wanted atomic.Uint64
 
@@ -169,7 +148,7 @@ func (f *identityFile) load(name string) error {
 		blank = blank && len(bytes.TrimLeft(b, "\x00")) == 0
 		id, newer, err := parseIdentity(b)
 		if newer != 0 {
-			return &NewerFormatError{Path: name, Found: newer, Known: IdentityFormat}
+			return &NewerFormatError{Path: name, Found: newer, Known: upgrade.Latest}
 		}
 		if err != nil {
 			continue
@@ -191,7 +170,6 @@ func (f *identityFile) load(name string) error {
 
 // createIdentity writes both slots of a new file and makes its name durable.
 func createIdentity(fs vfs.FS, dir string, id identity, l *logfs.Latch) (*identityFile, error) {
-	id.Deferred = formatOf08 // a new node may join a cluster that has not finished its upgrade
 	name := fs.PathJoin(dir, identityName)
 	file, err := fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -245,7 +223,6 @@ func (f *identityFile) updateLocked(change func(*identity)) error {
 		return f.latch.Fail("sync identity", err)
 	}
 	f.cur = next
-	f.raised.Store(next.format() > formatOf03)
 	return nil
 }
 
@@ -330,50 +307,14 @@ func (s *Store) HasRows() (some bool, err error) {
 	return false, nil
 }
 
-// The formats of releases 0.3 to 0.8.
-const formatOf03, formatOf04, formatOf05, formatOf06, formatOf07, formatOf08 = 8, 11, 12, 13, 14, 15
-
-// deferredFormat returns the format that a store with Options.DeferFormat keeps until its Format is raised: that of the oldest of these
-// releases that can open it. It returns 0 if none can.
-func deferredFormat(found uint32) uint32 {
-	for _, format := range [...]uint32{formatOf03, formatOf04, formatOf05, formatOf06, formatOf07, formatOf08} {
-		if found <= format {
-			return format
-		}
-	}
-	return 0
-}
-
-func (id identity) format() uint32 { return cmp.Or(id.Deferred, IdentityFormat) }
-
-// raiseTo gives the identity a format, unless it has a later format.
-func (id *identity) raiseTo(format uint32) { id.Deferred = deferredFormat(max(id.format(), format)) }
-
-// Format is the version of a store's directory.
-type Format struct {
-	id    *identityFile
-	heads *keyHeads
-}
-
-// NewFormat returns the format of an open store.
-func NewFormat(s *Store) Format { return Format{s.id, &s.heads} }
-
-// Raise gives an older directory the format of release 0.8, so that earlier releases refuse it.
-func (f Format) Raise() error { return f.raiseTo(formatOf08) }
-
-// Finish gives the directory IdentityFormat, so that release 0.8 refuses it too.
-func (f Format) Finish() error { return f.raiseTo(IdentityFormat) }
-
-// Finished reports whether the directory has IdentityFormat.
-func (f Format) Finished() bool { return f.id.get().format() == IdentityFormat }
-
-func (f Format) raiseTo(format uint32) error {
-	if f.id.get().format() >= format {
+// FinishUpgrade durably gives the directory the format upgrade.Latest, so that release 0.8 refuses it. A new directory does not have that
+// format, because its node may join a cluster that has not finished its upgrade.
+func (s *Store) FinishUpgrade() error {
+	if s.id.get().Finished {
 		return nil
 	}
-	err := f.id.update(func(id *identity) { id.raiseTo(format) })
-	if err == nil {
-		f.heads.allowed.Store(true)
-	}
-	return err
+	return s.id.update(func(id *identity) { id.Finished = true })
 }
+
+// UpgradeFinished reports whether the directory has the format upgrade.Latest.
+func (s *Store) UpgradeFinished() bool { return s.id.get().Finished }

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/upgrade"
 )
 
 func TestLocked(t *testing.T) {
@@ -50,13 +51,13 @@ func TestNewerFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b[11], b[slotStride+11] = IdentityFormat+1, IdentityFormat+1
+	b[11], b[slotStride+11] = upgrade.Latest+1, upgrade.Latest+1
 	if err := os.WriteFile(name, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	_, err = Open(dir, small(Options{}))
 	var newer *NewerFormatError
-	if !errors.As(err, &newer) || newer.Found != IdentityFormat+1 || newer.Known != IdentityFormat || !errors.Is(err, ErrNewerFormat) {
+	if !errors.As(err, &newer) || newer.Found != upgrade.Latest+1 || newer.Known != upgrade.Latest || !errors.Is(err, ErrNewerFormat) {
 		t.Fatalf("open of a newer format: %v", err)
 	}
 }
@@ -208,40 +209,20 @@ func TestInterruptedFirstStart(t *testing.T) {
 	}
 }
 
-func TestDeferredFormat(t *testing.T) {
+// A start raises an older format to that of release 0.8. Only FinishUpgrade raises it further, and no start lowers it.
+func TestFormatIsRaised(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	lower := func(format uint32) func(*Store) error {
-		return func(s *Store) error { return s.id.update(func(id *identity) { id.Deferred = format }) }
-	}
-	keep := func(*Store) error { return nil }
-	raise := func(s *Store) error { return NewFormat(s).Raise() }
-	finish := func(s *Store) error { return NewFormat(s).Finish() }
-	for i, step := range []struct {
-		deferred bool
-		change   func(*Store) error
-		want     byte
-	}{
-		{false, keep, 15}, {true, lower(8), 8}, {true, keep, 8}, {true, raise, 15}, {true, keep, 15},
-		{true, lower(8), 8}, {false, keep, 15},
-		{true, lower(10), 10}, {true, keep, 11}, {true, keep, 11}, {true, raise, 15},
-		{true, lower(12), 12}, {true, keep, 12}, {true, raise, 15},
-		{true, lower(13), 13}, {true, keep, 13}, {true, raise, 15},
-		{true, lower(14), 14}, {true, keep, 14}, {true, raise, 15},
-		{true, lower(11), 11}, {false, keep, 15}, {false, raise, 15},
-		{true, finish, IdentityFormat}, {true, raise, IdentityFormat}, {false, keep, IdentityFormat},
-		{true, lower(12), 12}, {true, finish, IdentityFormat},
-	} {
-		s := mustOpen(t, dir, small(Options{DeferFormat: step.deferred}))
-		if err := errors.Join(step.change(s), s.Close()); err != nil {
-			t.Fatal(err)
+	noError(t, os.CopyFS(dir, os.DirFS("testdata/format1")))
+	for i, want := range []byte{15, 15, 16, 16} {
+		s := mustOpen(t, dir, small(Options{}))
+		if i == 2 {
+			noError(t, s.FinishUpgrade())
 		}
 		b, err := os.ReadFile(filepath.Join(dir, identityName))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := max(b[11], b[slotStride+11]); got != step.want {
-			t.Errorf("step %d: format %d, want %d", i, got, step.want)
+		noError(t, errors.Join(err, s.Close()))
+		if got := max(b[11], b[slotStride+11]); got != want {
+			t.Errorf("start %d: format %d, want %d", i, got, want)
 		}
 	}
 }

@@ -101,26 +101,22 @@ func TestRegistersKeepTheirLog(t *testing.T) {
 
 func TestWhenPebbleGetsRegisters(t *testing.T) {
 	s := mustOpen(t, "/data", small(Options{FS: vfs.NewMem()}))
-	first, second := testRow(1000, 1), testRow(1000, 2)
+	row := testRow(1000, 2)
 	check := func(when string, want []byte) {
 		t.Helper()
 		if got, err := s.find(nil, registerKey(0), true); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: Pebble has %.8x, error %v; want %.8x", when, got, err, want)
 		}
 	}
-	noError(t, s.id.update(func(id *identity) { id.Deferred = formatOf03 }))
-	vote(t, s, object.Write{Key: registerKey(0), Row: first})
-	check("in the previous format", first)
-	noError(t, NewFormat(s).Raise())
-	many := s.buffer.Size() / writebuffer.RegisterShare / len(second)
+	many := s.buffer.Size() / writebuffer.RegisterShare / len(row)
 	for range 2 * many {
-		vote(t, s, object.Write{Key: registerKey(0), Row: second})
+		vote(t, s, object.Write{Key: registerKey(0), Row: row})
 	}
-	check("after many versions", first)
+	check("after many versions", nil)
 	for n := range many {
-		vote(t, s, object.Write{Key: registerKey(1 + n), Row: second})
+		vote(t, s, object.Write{Key: registerKey(1 + n), Row: row})
 	}
-	check("after many rows", second)
+	check("after many rows", row)
 	noError(t, s.Close())
 }
 

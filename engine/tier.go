@@ -116,7 +116,6 @@ type tierHost struct {
 	tables *layout.Tables
 	damage *damage.Tracker
 	disk   *diskGauge
-	id     *identityFile
 	// Tables of level 0 may move once no rows were flushed for idleAfter. Compacting them instead would rewrite all remote tables below them.
 	idleAfter time.Duration
 
@@ -125,18 +124,17 @@ type tierHost struct {
 	flushed time.Time // when that table was first seen
 }
 
-// Tables returns the deepest level first, and the oldest table of a level first. The previous release cannot read stubs, so nothing moves
-// before the format is raised.
+// Tables returns the deepest level first, and the oldest table of a level first.
 func (h *tierHost) Tables() ([]tier.Table, error) {
 	live, err := h.tables.List()
 	if err != nil {
 		return nil, err
 	}
 	slices.SortFunc(live, func(a, b layout.Table) int { return cmp.Or(b.Level-a.Level, cmp.Compare(a.Number, b.Number)) })
-	raised, idle := h.id.get().format() > formatOf03, h.level0Idle(live)
+	idle := h.level0Idle(live)
 	all := make([]tier.Table, len(live))
 	for i, t := range live {
-		all[i] = tier.Table{Name: t.Name, Size: t.Size, Movable: raised && (t.Level > 0 || idle) && movable(t.First, t.Last)}
+		all[i] = tier.Table{Name: t.Name, Size: t.Size, Movable: (t.Level > 0 || idle) && movable(t.First, t.Last)}
 	}
 	return all, nil
 }

@@ -201,7 +201,7 @@ func TestTierHostChoosesTables(t *testing.T) {
 	w.fill(0, 10, 1)
 	noError(t, w.compact())
 	w.fill(0, 100, 2)
-	host := tierHost{tables: &w.tables, id: w.id, idleAfter: time.Hour}
+	host := tierHost{tables: &w.tables, idleAfter: time.Hour}
 	movables := func(when string, want int) []tier.Table {
 		all, err := host.Tables()
 		all = slices.DeleteFunc(all, func(t tier.Table) bool { return !t.Movable })
@@ -215,8 +215,6 @@ func TestTierHostChoosesTables(t *testing.T) {
 	if all := movables("in an idle store", 2); all[0] != bottom[0] {
 		t.Error("level 0 moves first")
 	}
-	noError(t, w.id.update(func(id *identity) { id.Deferred = formatOf03 }))
-	movables("in the previous format", 0)
 }
 
 func TestTierKeepsPageCacheHints(t *testing.T) {

@@ -29,7 +29,6 @@ type census struct {
 	size      int64 // of the decided ballots
 	ballots   []*ballot
 	byNames   map[vote]replicaSet
-	byCount   map[vote]replicaSet // with the digest 0
 	positions map[object.NodeID]uint64
 	failures  map[object.NodeID]error
 }
@@ -37,11 +36,10 @@ type census struct {
 // ballot is a range of slots in one partition.
 type ballot struct {
 	slotRange
-	voters     *voters
-	answered   replicaSet // in this round
-	undigested replicaSet // replicas that have sent only a count
-	most       int64      // the highest count
-	decided    bool
+	voters   *voters
+	answered replicaSet // in this round
+	most     int64      // the highest count
+	decided  bool
 }
 
 type vote struct {
@@ -52,7 +50,7 @@ type vote struct {
 func newCensus(r Reader, v view, db uint8) *census {
 	return &census{
 		reader: r, electorate: newElectorate(r, v), db: db, poll: r.keys.o.Asks.Poll(),
-		byNames: map[vote]replicaSet{}, byCount: map[vote]replicaSet{}, positions: map[object.NodeID]uint64{}, failures: map[object.NodeID]error{},
+		byNames: map[vote]replicaSet{}, positions: map[object.NodeID]uint64{}, failures: map[object.NodeID]error{},
 	}
 }
 
@@ -217,39 +215,24 @@ func (c *census) take(node object.NodeID, ballots []*ballot, r report, err error
 	switch {
 	case err != nil:
 		c.failures[node] = err
-	case r.status == statusCounting:
+	case r.status == statusCounting, r.status == statusRecountBegun:
 		c.failures[node] = ErrCounting
 	default:
 		c.positions[node] = r.position
 		for _, s := range r.states {
 			if b := ballots[s.index]; !b.decided {
-				c.cast(vote{b, s.state}, b.voters.bit(node), r.status == statusOK || s.keys == 0)
+				c.cast(vote{b, s.state}, b.voters.bit(node))
 			}
 		}
 	}
 }
 
-// cast counts the vote of one replica. A vote without a digest matches any vote with the same count. That is accepted only for single
-// slots, where a match by chance is least likely.
-func (c *census) cast(v vote, by replicaSet, digested bool) {
+// cast counts the vote of one replica.
+func (c *census) cast(v vote, by replicaSet) {
 	b := v.ballot
 	b.answered, b.most = b.answered|by, max(b.most, v.keys)
-	same := by
-	if digested {
-		same |= c.byNames[v]
-		c.byNames[v] = same
-	} else {
-		b.undigested |= by
-	}
-	if b.end == b.first+1 {
-		v.digest = 0
-		c.byCount[v] |= by
-		same |= c.byCount[v] & b.undigested
-		if !digested {
-			same = c.byCount[v]
-		}
-	}
-	if b.voters.enough(same) {
+	c.byNames[v] |= by
+	if b.voters.enough(c.byNames[v]) {
 		b.decided, c.size = true, c.size+v.keys
 	}
 }

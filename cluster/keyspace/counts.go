@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"encoding/binary"
 	"errors"
 	"sync/atomic"
 
@@ -21,10 +20,7 @@ type Counts struct {
 	bytes     [object.DBCount]atomic.Int64
 	tables    [object.DBCount]atomic.Pointer[slotTable] // nil until the database has had a key
 	uncounted atomic.Bool
-	unsized   atomic.Bool
-
-	undigested atomic.Bool
-	history    history
+	history   history
 }
 
 // slotTable has the counts of one database. It takes 384 KB, and most clusters use only one of their databases.
@@ -139,9 +135,6 @@ func (c *Counts) SetDigest(slot object.Slot, db uint8, digest uint64) {
 	}
 }
 
-// Digested reports whether the digests include all keys.
-func (c *Counts) Digested() bool { return !c.undigested.Load() }
-
 func (c *Counts) stateOf(db uint8, s slotRange) state { return sumOf(c.table(db)[s.first:s.end]) }
 
 func sumOf(slots []slotCounts) (sum state) {
@@ -152,14 +145,6 @@ func sumOf(slots []slotCounts) (sum state) {
 		}
 	}
 	return sum
-}
-
-// Clear sets the counts of a database to zero.
-func (c *Counts) Clear(db uint8) {
-	for slot := range object.Slot(object.SlotCount) {
-		c.Set(slot, db, Tally{})
-		c.SetDigest(slot, db, 0)
-	}
 }
 
 // Keys returns the number of keys of a database.
@@ -182,88 +167,7 @@ func (c *Counts) BytesOutside(dbs object.DBSet) (sum int64) {
 func (c *Counts) Complete() bool { return !c.uncounted.Load() }
 
 // BeginRecount records that the stored keys are not in the counts yet.
-func (c *Counts) BeginRecount() {
-	c.unsized.Store(true)
-	c.undigested.Store(true)
-	c.uncounted.Store(true)
-}
+func (c *Counts) BeginRecount() { c.uncounted.Store(true) }
 
-// Counted records that all keys are counted. sized is false while collections of older store formats lack their size.
-func (c *Counts) Counted(sized bool) {
-	c.unsized.Store(!sized)
-	c.undigested.Store(false)
-	c.uncounted.Store(false)
-}
-
-// The first byte of saved counts. Format 1 had no sizes, so the keys are counted again.
-const (
-	formatNoDigests = 2
-	countsFormat    = 3
-)
-
-// Save encodes the counts for Restore. It returns nil while numbers or sizes are incomplete. REQUIRES: the counts do not change meanwhile.
-func (c *Counts) Save() []byte {
-	if c.unsized.Load() {
-		return nil
-	}
-	b := []byte{countsFormat}
-	if !c.Digested() {
-		b[0] = formatNoDigests
-	}
-	for db := range uint8(object.DBCount) {
-		keys := c.Keys(db)
-		if b = binary.AppendVarint(b, keys); keys == 0 {
-			continue
-		}
-		for slot := range object.Slot(object.SlotCount) {
-			t := c.In(slot, db)
-			if b = binary.AppendVarint(b, t.Keys); t.Keys != 0 {
-				b = binary.AppendVarint(binary.AppendVarint(b, t.Expires), t.Bytes)
-				if c.Digested() {
-					b = binary.AppendVarint(b, int64(c.Digest(slot, db)))
-				}
-			}
-		}
-	}
-	return b
-}
-
-// Restore adds saved counts to empty counts. If b cannot be decoded, it leaves them empty and returns false.
-func (c *Counts) Restore(b []byte) bool {
-	if len(b) == 0 || b[0] != countsFormat && b[0] != formatNoDigests {
-		return false
-	}
-	b, digested, ok := b[1:], b[0] == countsFormat, true
-	next := func() int64 {
-		v, w := binary.Varint(b)
-		if w <= 0 {
-			ok, b = false, nil
-			return 0
-		}
-		b = b[w:]
-		return v
-	}
-	for db := range uint8(object.DBCount) {
-		keys := next()
-		if keys == 0 {
-			continue
-		}
-		for slot := range object.Slot(object.SlotCount) {
-			if some := next(); some != 0 {
-				c.Add(slot, db, Tally{Keys: some, Expires: next(), Bytes: next()})
-				if digested {
-					c.SetDigest(slot, db, uint64(next()))
-				}
-			}
-		}
-		ok = ok && keys == c.Keys(db)
-	}
-	if ok && len(b) == 0 {
-		c.undigested.Store(!digested)
-		return true
-	}
-	for db := range uint8(object.DBCount) {
-		c.Clear(db)
-	}
-	return false
-}
+// Counted records that all keys are counted.
+func (c *Counts) Counted() { c.uncounted.Store(false) }

@@ -57,7 +57,7 @@ const (
 	statusOK = iota
 	statusNotNow
 	statusCounting
-	statusNoDigests
+	statusRecountBegun // only release 0.8 sends it, when a recount begins during its answer
 )
 
 // readPage reads this node's page. Expired keys are in it as TypeNone, since another replica may know that their expiry was removed.

@@ -166,22 +166,6 @@ func TestFormerOwnersDoNotCount(t *testing.T) {
 	})
 }
 
-func TestSavedDigests(t *testing.T) {
-	all, slots := newNodes(t, 1), slotRange{0, object.SlotCount}
-	all.store("a", 50, true, spread)
-	for _, digested := range []bool{true, false} {
-		want, restored := all[0].counts.stateOf(0, slots), new(Counts)
-		if !digested {
-			all[0].counts.undigested.Store(true)
-			want.digest = 0
-		}
-		ok := restored.Restore(all[0].counts.Save())
-		if got := restored.stateOf(0, slots); !ok || got != want || !restored.Complete() || restored.Digested() != digested {
-			t.Errorf("digested %v: restored %v, %+v, want %+v", digested, ok, got, want)
-		}
-	}
-}
-
 func BenchmarkAtQuorum(b *testing.B) {
 	all := newNodes(b, 3)
 	all.store("a", 50_000, true, spread)

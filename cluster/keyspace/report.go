@@ -43,9 +43,6 @@ func (k *Keyspace) report(q inquiry) (r report) {
 	if !counts.Complete() {
 		return report{status: statusCounting}
 	}
-	if !counts.Digested() {
-		r.status = statusNoDigests
-	}
 	firsts := make([]uint64, len(q.ranges))
 	for i, s := range q.ranges {
 		firsts[i] = s.first

@@ -35,9 +35,6 @@ func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration)
 
 // Receive implements peer.Handler.
 func (m *Membership) Receive(from object.NodeID, ms []wire.Message, detach func()) {
-	if m.o.BeforeFirstMessage != nil {
-		m.first.Do(m.o.BeforeFirstMessage)
-	}
 	if core := m.core.Load(); core != nil {
 		core.Inbox().Receive(from, ms, detach)
 		return

@@ -21,7 +21,7 @@ import (
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
-// Options are the hooks of a Membership into the rest of the node. All except BeforeFirstMessage and BeforeFinish must be set.
+// Options are the hooks of a Membership into the rest of the node. All except BeforeFinish must be set.
 type Options struct {
 	// End is called with the reason when the node must stop: a *Stop if its store is intact. It must not block.
 	End func(error)
@@ -31,8 +31,6 @@ type Options struct {
 	ClientID func(object.NodeID) string
 	// Load returns how busy the node is, in thousandths; false if that has not changed. It is called every second.
 	Load func(now time.Time) (uint32, bool)
-	// BeforeFirstMessage is called once, before the node handles any message of a peer.
-	BeforeFirstMessage func()
 	// BeforeFinish must durably make release 0.8 refuse the store. It is called before the node records that its upgrade is finished, and at
 	// each later start. After an error, the upgrade stays unfinished.
 	BeforeFinish func() error
@@ -68,7 +66,6 @@ type Membership struct {
 	wipe   *wipeCheck
 	entry  *cluster.Applicant
 	early  early
-	first  sync.Once                                      // calls Options.BeforeFirstMessage
 	links  atomic.Pointer[peer.Links]                     // nil before Connect: nothing is sent
 	core   atomic.Pointer[cluster.Node]                   // nil before the node serves: no operations are taken
 	view   atomic.Pointer[RingView]                       // nil: no ring yet

@@ -107,7 +107,7 @@ func (t *Taking) take(ctx context.Context, store *engine.Store, copied func(*fou
 	}
 	copied(ring)
 	m.Version = manifestVersionOf08
-	if engine.NewFormat(store).Finished() { // asked after the copy, because the upgrade may have finished meanwhile
+	if store.UpgradeFinished() { // asked after the copy, because the upgrade may have finished meanwhile
 		m.Version = manifestVersion
 	}
 	known := new(checksums)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/founding"
-	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/upgrade"
 )
 
 func TestOnlyUnchangedTablesAreNotReadAgain(t *testing.T) {
@@ -52,7 +52,7 @@ func TestOnlyUnchangedTablesAreNotReadAgain(t *testing.T) {
 
 // Release 0.8 restores a manifest of version 7, and refuses a later version.
 func TestManifestVersionFollowsTheStoreFormat(t *testing.T) {
-	if engine.IdentityFormat != 16 {
+	if upgrade.Latest != 16 {
 		t.Fatal("a new store format needs a new manifestVersion")
 	}
 	dir := t.TempDir()
@@ -69,7 +69,7 @@ func TestManifestVersionFollowsTheStoreFormat(t *testing.T) {
 		}
 	}
 	expect("unfinished", 7)
-	if err := engine.NewFormat(s).Finish(); err != nil {
+	if err := s.FinishUpgrade(); err != nil {
 		t.Fatal(err)
 	}
 	expect("finished", 8)

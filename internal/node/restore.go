@@ -32,7 +32,7 @@ var ErrRestored = errors.New("a backup has been restored")
 // Restoring returns what every restore of a node with these settings needs.
 func Restoring(cfg conf.Config) backup.Restoring {
 	// These states are valid only for the node that wrote them.
-	r := backup.Restoring{Dir: cfg.Dir, Forget: []string{countsState, clockState, configState}}
+	r := backup.Restoring{Dir: cfg.Dir, Forget: []string{servedState, clockState, configState}}
 	r.States = map[string][]byte{driver.GapState: driver.RestoredGap()}
 	r.CheckRing = func(s *engine.Store, d *founding.Document) ([]string, error) {
 		return checkOwnLevels(cfg, s, d.Document, nil)

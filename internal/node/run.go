@@ -194,7 +194,7 @@ func (n *Node) release(ctx context.Context) error {
 		return err // Pebble cannot be closed and may still write, so the directory must stay locked
 	}
 	n.noteDeparture()
-	errs := []error{n.store.SaveState(countsState, []byte{0})} // no valid counts, so that an older build counts again
+	errs := []error{n.store.SaveState(servedState, []byte{0})}
 	errs = append(errs, n.store.CloseAt(n.core.Latest()))
 	n.eraser.EraseOwn(ctx)
 	return errors.Join(errs...)

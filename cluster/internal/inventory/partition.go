@@ -28,8 +28,6 @@ type Options struct {
 	StepRows int
 	// Empty says that the store has no data rows.
 	Empty bool
-	// Counted says that the Host has the right totals although none are stored, as after the clean stop of an older build.
-	Counted bool
 }
 
 // Partition is the inventory of one partition. Its calls must not overlap with each other, or with writes to the partition.
@@ -67,7 +65,6 @@ func Open(o Options) (p *Partition, totals []Update, err error) {
 	if p.unsaved && len(totals) > 0 {
 		bad = errRow
 	}
-	all := p.All()
 	switch err = errors.Join(err, bad); {
 	case err != nil:
 		p.state, p.unsaved, p.damaged = state{flags: keysExpire}, true, true
@@ -76,10 +73,8 @@ func Open(o Options) (p *Partition, totals []Update, err error) {
 			p.use(u.Slot)
 		}
 		return p, totals, nil
-	case o.Counted:
-		all.DBs = 0
 	}
-	p.state.widen(all)
+	p.state.widen(p.All())
 	return p, nil, err
 }
 
@@ -112,7 +107,7 @@ func (p *Partition) usedBit(slot object.Slot) (word *uint64, bit uint64) {
 func (p *Partition) usedPlaces(r Range) iter.Seq[Place] {
 	return func(yield func(Place) bool) {
 		for slot := r.First; slot < r.End; slot++ {
-			if word, bit := p.usedBit(slot); *word&bit == 0 && !p.o.Counted {
+			if word, bit := p.usedBit(slot); *word&bit == 0 {
 				continue
 			}
 			for db := range r.DBs.All() {

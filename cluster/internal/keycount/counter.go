@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/upgrade"
 )
 
 // StepRows is how many rows are counted under a partition's mutex at a time.
@@ -25,12 +26,10 @@ type Store interface {
 	Background() (yield func())
 }
 
-// Partition is one partition of the node. The first four methods are those of expiry.Partition.
+// Partition is one partition of the node.
 type Partition interface {
-	Mutex() *sync.Mutex
+	upgrade.Keys
 	Core() (core *dynamo.Partition, open bool)
-	KeyLocked(key []byte, db uint8) (k object.KeyState, found bool, err error)
-	RewriteLocked(key []byte, change func(*object.KeyState) bool) (wait func() error, err error)
 	// QuarantinedLocked reports whether the partition's rows are unreadable until other nodes have replaced them.
 	QuarantinedLocked() bool
 }
@@ -61,15 +60,15 @@ type Counter struct {
 	counting int        // partitions whose totals lack keys
 }
 
-// Open reads all inventories. saved is cluster.Options.Counts, and latest is at or above all stored stamps. empty reports whether the
+// Open reads all inventories. latest is at or above all stored stamps. empty reports whether the
 // store has no row in a key space.
-func Open(o Options, saved []byte, latest object.HLC, empty func(space byte) bool) *Counter {
+func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 	options := make([]inventory.Options, o.View.Ring().Partitions())
 	k := &Counter{o: o, work: make(chan struct{}, 1)}
 	k.idle.New = func() any { return new(Batch) }
 	each := inventory.Options{Host: host{k}, Latest: latest, StepRows: StepRows}
 	if empty(object.SpaceCounts) {
-		each.Empty, each.Counted = empty(object.SpaceData), k.restore(saved)
+		each.Empty = empty(object.SpaceData)
 	}
 	for i := range options {
 		each.First, each.End = o.View.FirstSlot(i), o.View.FirstSlot(i+1)
@@ -90,20 +89,6 @@ func Open(o Options, saved []byte, latest object.HLC, empty func(space byte) boo
 	}
 	k.addCounting(0) // marks the counts as complete if no partition is counting
 	return k
-}
-
-// restore takes over the counts that an older build has saved, unless they lack digests.
-func (k *Counter) restore(saved []byte) bool {
-	if !k.o.Counts.Restore(saved) {
-		return false
-	}
-	if k.o.Counts.Digested() {
-		return true
-	}
-	for db := range uint8(object.DBCount) {
-		k.o.Counts.Clear(db)
-	}
-	return false
 }
 
 // Inventory returns the inventory of a partition. The pointer is fixed, so the caller may keep it next to the partition's mutex.
@@ -200,7 +185,7 @@ func (k *Counter) addCounting(n int) {
 	if k.counting > 0 {
 		k.o.Counts.BeginRecount()
 	} else {
-		k.o.Counts.Counted(true)
+		k.o.Counts.Counted()
 	}
 }
 

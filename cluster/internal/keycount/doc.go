@@ -5,7 +5,7 @@
 //
 //	file        subject
 //	counter.go  adds the side rows to each batch, and publishes the new counts in a keyspace.Counts
-//	rebuild.go  scans the rows after an upgrade, a restore or damage, removes stale index entries, and measures old collections
+//	rebuild.go  scans the rows after an upgrade, a restore or damage, removes stale index entries, and has old collections measured
 //	check.go    compares the counts with the rows, for an audit
 //
 // Invariants:

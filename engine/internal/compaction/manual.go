@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/internal/damage"
 	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
@@ -85,38 +86,27 @@ func topStep(tables []pebble.SSTableInfo) (key []byte) {
 	return key
 }
 
-// splitRetry is the pause after a table could not be split.
-const splitRetry = time.Minute
+// upgradeRetry is the pause after tables could not be upgraded.
+const upgradeRetry = time.Minute
 
-// SplitAtBorders rewrites the tables that cross a border, as tables up to store format 12 may. Compactions alone might never reach them.
-// It returns when no such table is left, or ctx ends.
-func (m Manual) SplitAtBorders(ctx context.Context) {
+// UpgradeTables runs the migrations of tables. It returns when they have succeeded, or ctx ends.
+func (m Manual) UpgradeTables(ctx context.Context) {
+	tables := upgrade.Tables{Borders: layout.Borders(), Crossed: m.crossed, Split: func(border []byte) error { return m.split(ctx, border) }}
 	for {
-		err := m.splitAll(ctx)
+		err := tables.Upgrade()
 		if err == nil || ctx.Err() != nil || m.Tables.Usable() != nil {
 			return
 		}
-		m.Complain("move the node's state into its own tables: " + damage.OneLine(err))
-		if sleep.For(ctx, splitRetry) != nil {
+		m.Complain(damage.OneLine(err))
+		if sleep.For(ctx, upgradeRetry) != nil {
 			return
 		}
 	}
 }
 
-func (m Manual) splitAll(ctx context.Context) error {
-	for _, border := range layout.Borders() {
-		levels, err := m.Tables.Levels()
-		if err != nil {
-			return err
-		}
-		if len(layout.Crossing(levels, border)) == 0 {
-			continue
-		}
-		if err := m.split(ctx, border); err != nil {
-			return err
-		}
-	}
-	return nil
+func (m Manual) crossed(border []byte) (bool, error) {
+	levels, err := m.Tables.Levels()
+	return err == nil && len(layout.Crossing(levels, border)) > 0, err
 }
 
 // split compacts a deletion of the border through all levels. Pebble does not rewrite a table unless it has something to merge.

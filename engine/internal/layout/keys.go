@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/upgrade"
 )
 
 // Keys of the state space that belong to the engine: 'm' and a byte below 0x20.
@@ -16,7 +17,7 @@ const (
 	StateMark    = 0x01
 	StateSaved   = 0x02
 	StateLost    = 0x03
-	StateSince   = 0x04
+	StateSince   = upgrade.StateSince // 0x04
 	StateNeeded  = 0x05
 	StateEpoch   = 0x06
 	StateSides   = 0x07

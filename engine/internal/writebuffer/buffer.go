@@ -30,8 +30,6 @@ type Env struct {
 	Latch  *logfs.Latch
 	Stop   <-chan struct{} // closed when the background work must end
 	Tiered bool            // the store has a storage tier
-	// BuffersRegisters is false while an older build may have to read the log.
-	BuffersRegisters *atomic.Bool
 
 	MayWait func() error                       // says why a writer must not wait for a flush now. It must not block
 	Worker  func(readerWaits bool) pace.Worker // paces a goroutine that drains many slots

@@ -139,11 +139,6 @@ func (w *Buffer) loadEpoch(load func(dst, key []byte) ([]byte, error)) error {
 
 // addRegisterLocked adds a write to the pending log, and reports whether that log is to be written soon.
 func (w *Buffer) addRegisterLocked(write *object.Write) (many bool, err error) {
-	if !w.BuffersRegisters.Load() {
-		b := w.pending.batchLocked(w.DB)
-		err = layout.Put(b, write.Key, write.Row)
-		return b.Len() >= mostPending, err
-	}
 	if w.registers.since == 0 {
 		w.registers.since = w.Logs.CurrentLog()
 	}

@@ -2,7 +2,6 @@ package writebuffer
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -25,8 +24,9 @@ import (
 // Replay says what a start replays, and how.
 type Replay struct {
 	FS   vfs.FS
-	Dir  string           // Pebble's
 	Logs []layout.LogFile // ascending. Each ends with a whole record
+	// ElementsSince is the first log in which rows of elements are entries of the buffer.
+	ElementsSince uint64
 
 	Load func(dst, key []byte) ([]byte, error) // reads a row of the state space
 	Log  func(string)
@@ -40,10 +40,6 @@ type Replay struct {
 // It may begin too early for a stripe: a row that is in a table by now comes again, with all later writes of its key.
 // REQUIRES: nothing else uses the buffer yet.
 func (w *Buffer) Replay(r Replay) error {
-	since, err := w.elementsSince(r)
-	if err != nil {
-		return err
-	}
 	needed, _, err := layout.ReadNeeded(w.DB)
 	if err != nil {
 		return err
@@ -51,7 +47,7 @@ func (w *Buffer) Replay(r Replay) error {
 	if err := w.loadEpoch(r.Load); err != nil {
 		return err
 	}
-	p := &replayer{Replay: r, buffer: w, needed: needed, elementsSince: since}
+	p := &replayer{Replay: r, buffer: w, needed: needed}
 	for _, l := range r.Logs {
 		w.Logs.Kept().Add(l.Num)
 		p.log = l.Num
@@ -66,35 +62,12 @@ func (w *Buffer) Replay(r Replay) error {
 	return nil
 }
 
-// elementsSince returns the first log in which rows of elements are entries of the write buffer. Older builds gave them to Pebble at
-// once. If such a build was the last to write, it is the present log.
-func (w *Buffer) elementsSince(r Replay) (log uint64, err error) {
-	key := []byte{object.SpaceState, layout.StateSince}
-	row, err := r.Load(nil, key)
-	if err != nil {
-		return 0, err
-	}
-	if row == nil {
-		log = w.Logs.CurrentLog()
-		if err := w.DB.Set(key, layout.AppendCRC(binary.BigEndian.AppendUint64(nil, log)), pebble.NoSync); err != nil {
-			return 0, fmt.Errorf("engine: note the format of the log: %w", err)
-		}
-		return log, nil
-	}
-	v, ok := layout.CutCRC(row)
-	if !ok || len(v) != 8 {
-		return 0, &damage.CorruptError{File: r.Dir, Offset: -1, Err: errors.New("bad checksum of the first log with elements")}
-	}
-	return binary.BigEndian.Uint64(v), nil
-}
-
 // replayer reads the logs into the write buffer. Nothing else uses the buffer yet, so it takes no locks.
 type replayer struct {
 	Replay
-	buffer        *Buffer
-	needed        layout.NeededLogs
-	elementsSince uint64
-	log           uint64 // the log that is being read
+	buffer *Buffer
+	needed layout.NeededLogs
+	log    uint64 // the log that is being read
 
 	removals []loggedRemoval // of all logs. They are read when the buffer is full for the first time
 	replayed int             // how many removals were replayed
@@ -186,7 +159,7 @@ func (p *replayer) remove(lo, hi []byte) {
 
 // hide hides the buffered rows of a range. In a log without elements their ranges do not matter: later writes may be in Pebble only.
 func (p *replayer) hide(r loggedRemoval) {
-	if _, _, keys := layout.KeyRowSlots(r.lo, r.hi); !keys && r.log < p.elementsSince {
+	if _, _, keys := layout.KeyRowSlots(r.lo, r.hi); !keys && r.log < p.ElementsSince {
 		return
 	}
 	first, last, some := layout.Chains(r.lo, r.hi)

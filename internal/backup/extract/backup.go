@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/merge"
 	"github.com/rondokv/rondo/internal/migrate/selection"
@@ -123,10 +124,8 @@ func libraries(store *engine.Store) (sources []string, err error) {
 	if err := records.Load(stored); err != nil {
 		return nil, err
 	}
-	older, err := store.LoadState(backup.LibrarySetState)
-	if len(older) > 0 {
-		err = script.NewEngine(script.Options{Catalog: records}).Libraries().ImportSet(older)
-	}
+	scripts := script.NewEngine(script.Options{Catalog: records})
+	err = upgrade.Catalog{LoadState: store.LoadState, ImportLibraries: scripts.Libraries().ImportSet}.Upgrade()
 	for _, source := range records.Snapshot().All(catalog.Libraries) {
 		sources = append(sources, source)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/internal/backup"
 	"github.com/rondokv/rondo/internal/backup/repository"
 )
@@ -80,7 +81,7 @@ func (s *states) add(from *engine.CopyReader, to *engine.Store) (err error) {
 		return value
 	}
 	records, missing := load(backup.CatalogState), load(backup.CatalogMissingState)
-	set, layout := load(backup.LibrarySetState), load(backup.LayoutState)
+	set, layout := load(upgrade.LibrarySetState), load(backup.LayoutState)
 	if err == nil {
 		s.catalog, err = catalog.MergeStored(s.catalog, records)
 	}
@@ -95,5 +96,6 @@ func (s *states) add(from *engine.CopyReader, to *engine.Store) (err error) {
 		s.librarySet = set
 	}
 	s.layout, s.members, s.informed = layout, s.members+1, s.informed || missing == nil
-	return errors.Join(to.SaveState(backup.CatalogState, s.catalog), to.SaveState(backup.LibrarySetState, s.librarySet), to.SaveState(backup.LayoutState, s.layout))
+	return errors.Join(to.SaveState(backup.CatalogState, s.catalog), to.SaveState(upgrade.LibrarySetState, s.librarySet),
+		to.SaveState(backup.LayoutState, s.layout))
 }

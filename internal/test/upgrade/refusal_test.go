@@ -118,7 +118,7 @@ func TestJoinOfStandaloneNode(t *testing.T) {
 	harness.Eventually(t, harness.Patience, "a read at the new node", func() error { return connect(t, second, 0).Get(t.Context(), "key").Err() })
 }
 
-// An operator who skips 0.8 is stopped at the first node, and loses nothing. The node can even go back.
+// An operator who skips 0.8 is stopped at the first node, and loses nothing. The node then has the store format of 0.8.
 func TestTooOldCluster(t *testing.T) {
 	for _, r := range clusterReleases() {
 		t.Run(r.commit, func(t *testing.T) {
@@ -139,13 +139,7 @@ func TestTooOldCluster(t *testing.T) {
 			<-joining.Exited()
 			wantRefusal(t, first, "", tooOld, goOn)
 			use(second)
-			if r != release02() {
-				first.SetBinary(old)
-				first.Start()
-				awaitWhole(t, ring)
-				use(first)
-				first.Stop()
-			}
+			wantRefusal(t, first, old, "has format 15")
 
 			// A node that was forgotten does not keep the others from restarting.
 			second.Stop()
