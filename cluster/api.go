@@ -122,9 +122,7 @@ type (
 	ForwardedOp = dynamo.ForwardedOp
 	// Op is an operation as the core sees it.
 	Op = dynamo.Op
-	// Operation is an Op that states its Needs.
-	Operation = dynamo.Operation
-	// Needs lists all that an operation can ask of a node. Its Long must be a LongOp, and Finish uses its Recovery if that is a ClientOp.
+	// Needs lists all that an operation can ask of a node.
 	Needs = dynamo.Needs
 	// Outcome is the result of an evaluation, apart from its mutation and its reply.
 	Outcome = dynamo.Outcome

@@ -96,7 +96,7 @@ func (ps *Pause) End() { ps.step((*dynamo.Partition).Unpause) }
 // barrierOp settles the earlier transactions of the partition of its slot.
 type barrierOp struct{}
 
-var _ Operation = barrierOp{}
+var _ Op = barrierOp{}
 
 // barrierBody is a forwarded barrier. No flush has this database.
 const barrierBody = "\x00\xff"

@@ -140,7 +140,7 @@ func (b *blockedClients) queueOf(key object.KeyRef, what turn.For, slot object.S
 // REQUIRES: the partitions of the keys are locked, so that no push comes between this check and the operation.
 func (b *blockedClients) turnBefore(op dynamo.Op) <-chan struct{} {
 	lists := [2][]object.KeyRef{op.Reads().Keys}
-	if guess := dynamo.NeedsOf(op).Guess; guess != nil {
+	if guess := op.Needs().Guess; guess != nil {
 		lists[1] = guess.Likely() // the declared keys of a script
 	}
 	for _, keys := range lists {

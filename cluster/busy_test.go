@@ -228,7 +228,7 @@ func TestPeersLearnOfAWriteStall(t *testing.T) {
 					peer.Receive(2, []wire.Message{m})
 				}
 			}
-			return n.AnyWriteStall(), peer.AnyWriteStall()
+			return n.busy.AnyStall(), peer.busy.AnyStall()
 		}
 		n.busy.Progress(0)
 		if own, peers := relay(); own || peers || peer.busy.Until(2) == 0 {
@@ -240,7 +240,7 @@ func TestPeersLearnOfAWriteStall(t *testing.T) {
 			t.Errorf("during a stall: %v and %v", own, peers)
 		}
 		time.Sleep(300 * time.Millisecond)
-		if peer.AnyWriteStall() {
+		if peer.busy.AnyStall() {
 			t.Error("the stall counts without further notices")
 		}
 	})

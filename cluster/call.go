@@ -123,7 +123,7 @@ func (c *Call) host() operation.Host {
 // other writes later could wait for each other for ever.
 //
 // On a ring of several nodes it waits until the Deadline at most, both for other nodes and for the disk, so commit waiters wait
-// for the commits. A ClientOp without a Deadline of its own may be tried again after that. On a ring of one no other node could answer, and the caller waits for its commits itself, which costs least.
+// for the commits. A Recoverable operation without a Deadline of its own may be tried again after that. On a ring of one no other node could answer, and the caller waits for its commits itself, which costs least.
 //
 // Pending calls on several slots run last, in their order.
 func (n *Node) Finish(calls []*Call) {

@@ -122,6 +122,9 @@ func (o *runOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{o.ref}, Elements: []object.ElementRef{{Run: &o.run}}}
 }
 
+func (*runOp) Needs() Needs     { return Needs{} }
+func (*runOp) Outcome() Outcome { return Outcome{} }
+
 func (o *runOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	o.seen = nil
 	for sub := range v.Keys[0].InRun(&o.run) {

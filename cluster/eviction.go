@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"errors"
-	"math"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/ask"
@@ -32,7 +31,7 @@ func newEvictor(n *Node, o *Options) *evict.Evictor {
 	return e
 }
 
-// evictionHost implements evict.Node and evict.Remover: it deletes the keys that the evictor has chosen.
+// evictionHost implements evict.Node: it deletes the keys that the evictor has chosen.
 type evictionHost struct {
 	view       *view.View
 	partitions partitionTable
@@ -58,19 +57,7 @@ func (e *evictionHost) Tombstones(slot object.Slot) (tombstones [object.DBCount]
 	return tombstones
 }
 
-func (e *evictionHost) Delete(keys []object.RowKey) []error {
-	victims, errs := make([]evict.Victim, len(keys)), make([]error, len(keys))
-	for i, k := range keys {
-		victims[i].Key = k
-	}
-	e.Remove(victims, math.MaxInt64)
-	for i := range victims {
-		errs[i] = victims[i].Err
-	}
-	return errs
-}
-
-// Remove implements evict.Remover. The victims are dealt to the workers in turn, so that each worker begins with the best victims.
+// Remove implements evict.Node. The victims are dealt to the workers in turn, so that each worker begins with the best victims.
 func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 	var wanted atomic.Int64
 	wanted.Store(bytes)
@@ -99,7 +86,7 @@ func (e *evictionHost) removeEvery(stride int, victims []evict.Victim, wanted *a
 	})
 }
 
-// RemoveExpired implements evict.Remover. Concurrent writes hide freed bytes, so a removed key counts as one byte at least.
+// RemoveExpired implements evict.Node. Concurrent writes hide freed bytes, so a removed key counts as one byte at least.
 func (e *evictionHost) RemoveExpired() int64 {
 	bytes, keys := e.counts.Bytes(), e.sweeper.Expirer.Count()
 	if !e.sweeper.CatchUp() {
@@ -154,6 +141,8 @@ func (o *evictOp) claim(bytes int64) bool {
 }
 
 func (o *evictOp) Needs() Needs { return Needs{Stored: o, Events: o} }
+
+func (*evictOp) Author() (author any, sole [][]byte) { return nil, nil }
 
 func (*evictOp) Outcome() Outcome { return Outcome{} }
 

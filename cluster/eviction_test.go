@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -177,16 +176,18 @@ func TestDeadHashesAreEvictedFirst(t *testing.T) {
 // slowDeletes is a node at which each batch of evictions takes 50 ms.
 type slowDeletes struct{ evict.Node }
 
-func (s slowDeletes) Delete(keys []object.RowKey) []error {
+func (s slowDeletes) Remove(victims []evict.Victim, bytes int64) {
 	time.Sleep(50 * time.Millisecond)
-	return s.Node.Delete(keys)
+	s.Node.Remove(victims, bytes)
 }
 
 // failingDeletes is a node that cannot evict.
 type failingDeletes struct{ evict.Node }
 
-func (failingDeletes) Delete(keys []object.RowKey) []error {
-	return slices.Repeat([]error{ErrOverloaded}, len(keys))
+func (failingDeletes) Remove(victims []evict.Victim, _ int64) {
+	for i := range victims {
+		victims[i].Err = ErrOverloaded
+	}
 }
 
 // evictorWith runs a second evictor for a node with so many keys, whose limit is half of their size.
@@ -507,7 +508,6 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 // primaryOfHot leads one slot of a node's data.
 type primaryOfHot struct {
 	evict.Node
-	evict.Remover
 	slot object.Slot
 }
 
@@ -527,7 +527,7 @@ func TestPrimaryOfUsedKeysYields(t *testing.T) {
 		host := newEvictionHost(n)
 		first, _ := hot.call(b, 0, nil)
 		e := evict.New(evict.Options{
-			Node: primaryOfHot{host, host, first.Slot}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: benchSlots(), Now: n.clock.Read, Secret: n.secret,
+			Node: primaryOfHot{host, first.Slot}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: benchSlots(), Now: n.clock.Read, Secret: n.secret,
 		})
 		host.evicted = e.Evicted
 		e.SetLimit(evict.Limit{Bytes: n.DataBytes() / 2, Policy: evict.AllKeysLRU.String(), Samples: 5})
@@ -557,6 +557,8 @@ type primaryOfSome struct {
 }
 
 func (p primaryOfSome) IsPrimary(slot object.Slot) bool { return p.slots[slot] }
+
+func (primaryOfSome) RemoveExpired() int64 { return 0 }
 
 func (primaryOfSome) Tombstones(object.Slot) (none [object.DBCount]object.Stamp) { return none }
 

@@ -218,6 +218,9 @@ func (o *fieldOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte(o.key)}}, Elements: []object.ElementRef{{Sub: object.Field([]byte("f"))}}}
 }
 
+func (*fieldOp) Needs() Needs     { return Needs{} }
+func (*fieldOp) Outcome() Outcome { return Outcome{} }
+
 func (o *fieldOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	sub := object.Field([]byte("f"))
 	if in.Stamp.Node != 0 {
@@ -383,8 +386,10 @@ func TestExpiryOnFullDisk(t *testing.T) {
 // rowLog is a RowWatch that notes the keys. It is used under the mutex of one partition.
 type rowLog struct{ changed []string }
 
-func (*rowLog) Watches() bool { return true }
-func (*rowLog) Flushed()      {}
+func (*rowLog) Watches() bool                 { return true }
+func (*rowLog) Receive(object.NodeID, []byte) {}
+
+func (*rowLog) Flushed() {}
 func (l *rowLog) Changed(keys [][]byte, _ any) {
 	for _, key := range keys {
 		l.changed = append(l.changed, string(key))
@@ -434,6 +439,9 @@ type counting struct {
 func (o *counting) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{o.ref}, Elements: []object.ElementRef{{Count: true}}}
 }
+
+func (*counting) Needs() Needs     { return Needs{} }
+func (*counting) Outcome() Outcome { return Outcome{} }
 
 func (o *counting) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	o.count = v.Keys[0].Count(object.SubHashField)
@@ -551,6 +559,9 @@ func TestDelaysAreSentRarely(t *testing.T) {
 type expiringSet struct{ key [1]object.KeyRef }
 
 func (o *expiringSet) Reads() object.ReadSet { return object.ReadSet{Keys: o.key[:], Blind: true} }
+
+func (*expiringSet) Needs() Needs     { return Needs{} }
+func (*expiringSet) Outcome() Outcome { return Outcome{} }
 
 func (*expiringSet) Eval(_ *object.Input, _ *object.View, m *object.Mutation) {
 	m.Set(0, []byte("v"), time.Now().Add(time.Minute).UnixMilli())

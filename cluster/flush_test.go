@@ -67,9 +67,11 @@ func (b *bench) tombstones() (all []object.Stamp) {
 // flushCount is a RowWatch that counts flushes.
 type flushCount struct{ atomic.Int64 }
 
-func (*flushCount) Watches() bool         { return true }
-func (*flushCount) Changed([][]byte, any) {}
-func (c *flushCount) Flushed()            { c.Add(1) }
+func (*flushCount) Watches() bool                 { return true }
+func (*flushCount) Changed([][]byte, any)         {}
+func (*flushCount) Receive(object.NodeID, []byte) {}
+
+func (c *flushCount) Flushed() { c.Add(1) }
 
 // The first partition always gets tombstones, so that tracking clients are notified.
 func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {

@@ -50,19 +50,13 @@ type Elements struct {
 // Elements returns the elements of a key that the call left out: those above clear that live at a time. It may be used until Reset. REQUIRES: the call was
 // evaluated on a key that is Long.
 func (c *Call) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
-	return ElementSource{c.request(), c.part.node.long}.Elements(ref, kind, clear, at)
+	return c.part.node.long.elements(c.request(), ref, kind, clear, at)
 }
 
-// ElementSource has the elements that the view of an operation has left out.
-type ElementSource struct {
-	request *dynamo.Request
-	reads   *longReads
-}
-
-// Elements is as Call.Elements.
-func (s ElementSource) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
-	row := append(object.AppendRowKey(nil, s.reads.secret, s.request.Slot, ref, nil), kind)
-	return &Elements{snapshot: s.request.Snapshot, row: row, clear: clear, at: at, next: row, walks: s.reads.walks}
+// elements is Call.Elements for any request.
+func (l *longReads) elements(r *dynamo.Request, ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
+	row := append(object.AppendRowKey(nil, l.secret, r.Slot, ref, nil), kind)
+	return &Elements{snapshot: r.Snapshot, row: row, clear: clear, at: at, next: row, walks: l.walks}
 }
 
 // Next calls fn with the living elements, sorted by name, until it returns false or there are no more. The next call goes on behind the last
@@ -107,13 +101,6 @@ func (all *Elements) Each(fn func(name []byte, e *object.ElementRow) bool) error
 	return err
 }
 
-// LongOp is a forwarded operation that can read a long collection from a snapshot, as a Call with ReadsLong does.
-type LongOp interface {
-	dynamo.LongOp
-	// Finish completes an operation that is Unfinished. It runs on a goroutine of its own, and no partition is locked.
-	Finish(ElementSource) error
-}
-
 // longReads takes the snapshots of operations on long collections, and completes the operations of peers. The peers' limits on operations
 // under way also limit its goroutines.
 type longReads struct {
@@ -150,7 +137,7 @@ func (s *longSnapshot) Close() error {
 // snapshot is dynamo.Options.Snapshot.
 func (l *longReads) snapshot(r *dynamo.Request) object.Snapshot {
 	s := &longSnapshot{Snapshot: l.take(r.Slot), of: l}
-	if dynamo.NeedsOf(r.Op).Long != nil { // a peer's operation
+	if r.Op.Needs().Long != nil { // a peer's operation
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.open == nil {
@@ -195,8 +182,10 @@ func (l *longReads) finish(p *partition, r *dynamo.Request) {
 // complete does the work that the core has left. It reports whether the request must run again.
 func (l *longReads) complete(r *dynamo.Request) (again bool) {
 	again = l.walk(r)
-	if op := dynamo.NeedsOf(r.Op).Long.(LongOp); !again && r.Err == nil && op.Unfinished() {
-		r.Err = op.Finish(ElementSource{r, l})
+	if op := r.Op.Needs().Long; !again && r.Err == nil && op.Unfinished() {
+		r.Err = op.Finish(func(key object.KeyRef, kind byte, clear object.Stamp, at object.HLC) dynamo.Elements {
+			return l.elements(r, key, kind, clear, at)
+		})
 	}
 	return again
 }

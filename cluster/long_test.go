@@ -25,6 +25,9 @@ func (o *wholeOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{o.ref}, Elements: []object.ElementRef{{Long: true}}}
 }
 
+func (*wholeOp) Needs() Needs     { return Needs{} }
+func (*wholeOp) Outcome() Outcome { return Outcome{} }
+
 func (o *wholeOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	k := &v.Keys[0]
 	o.long, o.loads = k.Long, len(k.Elements)

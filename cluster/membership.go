@@ -7,7 +7,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
@@ -47,21 +46,8 @@ func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []sto
 	return batches
 }
 
-// AllHave reports whether every member has a feature level. See wire.CommonLevel.
-func (n *Node) AllHave(level wire.FeatureLevel) bool {
-	return n.view.CommonLevel == nil || n.view.CommonLevel() >= level
-}
-
 // UpgradeFinished reports whether this node may store and send forms that release 0.8 cannot read. See wire.CommonLevel.
 func (n *Node) UpgradeFinished() bool { return n.view.UpgradeFinished() }
-
-// commonLevel returns the level that the links know, or else the given level.
-func commonLevel(links Links, given wire.CommonLevel) wire.CommonLevel {
-	if l, ok := links.(pubsub.Leveled); ok {
-		return l.CommonLevel
-	}
-	return given
-}
 
 // Applicant is a node that was admitted to a ring but does not run a Node yet. It asks a member for the secret, which the ring
 // document does not hold.

@@ -25,6 +25,9 @@ func (o *sumOp) Reads() (r object.ReadSet) {
 	return r
 }
 
+func (*sumOp) Needs() Needs     { return Needs{} }
+func (*sumOp) Outcome() Outcome { return Outcome{} }
+
 func (o *sumOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	o.saw = nil
 	sum := int64(1)
@@ -136,6 +139,9 @@ func (o *findingOp) Reads() object.ReadSet {
 	r.Open = true
 	return r
 }
+
+func (*findingOp) Needs() Needs     { return Needs{} }
+func (*findingOp) Outcome() Outcome { return Outcome{} }
 
 func (o *findingOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.runs++

@@ -31,14 +31,8 @@ const (
 // ErrAlone says that the node has become standalone, so a Span has stored nothing. It can run as a Joint.
 var ErrAlone = span.ErrAlone
 
-// AnySlot is the slot that Options.Parse gets for the body of a call with MultiSlot.Portable. The result must be a SpanningOp.
+// AnySlot is the slot that Options.Parse gets for the body of a call with MultiSlot.Portable. The result must set Needs.Spanning.
 const AnySlot object.Slot = object.SlotCount
-
-// SpanningOp is a forwarded operation whose keys may be in any slots. It is evaluated like the operation of a call with a MultiSlot.
-type SpanningOp interface {
-	ForwardedOp
-	SlotOf(object.KeyRef) object.Slot
-}
 
 var errNotSpanning = errors.New("cluster: the operation cannot run over several slots")
 
@@ -56,8 +50,11 @@ func (n *Node) parseSpanning(body []byte) (home.Op, error) {
 		return nil, errNoPeers
 	}
 	op, err := n.parse(AnySlot, body)
-	if spanning, ok := op.(SpanningOp); ok || err != nil {
-		return spanning, err
+	if err != nil {
+		return nil, err
+	}
+	if spanning := op.Needs().Spanning; spanning != nil {
+		return spanning, nil
 	}
 	return nil, errNotSpanning
 }
@@ -135,21 +132,15 @@ func (r *stepRunner) finish(steps []*span.Call, calls []*Call) {
 // sendHome runs a dynamo.HomeOp to its end.
 func (r *stepRunner) sendHome(request *dynamo.Request, client Op) error {
 	op := request.Op.(*dynamo.HomeOp)
-	own, _ := dynamo.NeedsOf(client).Recovery.(ClientOp)
-	op.Recovery = homeClientOp{op, own}
+	op.Recovery = homeClientOp{HomeOp: op, client: client.Needs().Recovery}
 	return runRequest(r.calls, request)
 }
 
-// homeClientOp is the ClientOp that has a HomeOp recovered as a transaction.
+// homeClientOp has a HomeOp recovered as a transaction.
 type homeClientOp struct {
 	*dynamo.HomeOp
-	client ClientOp // may be nil
+	dynamo.NoRepeat
+	client dynamo.Recoverable // may be nil
 }
 
-var _ ClientOp = homeClientOp{}
-
-func (o homeClientOp) Abandoned() bool                  { return o.client != nil && o.client.Abandoned() }
-func (homeClientOp) WantsReceipt() bool                 { return false }
-func (homeClientOp) Pops() bool                         { return false }
-func (homeClientOp) Renewal(object.HLC) ForwardedOp     { return nil }
-func (homeClientOp) Repeat(object.HLC, *Receipt) Repeat { return nil }
+func (o homeClientOp) Abandoned() bool { return o.client != nil && o.client.Abandoned() }

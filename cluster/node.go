@@ -167,7 +167,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
-	v.CommonLevel = commonLevel(n.links, o.CommonLevel)
+	v.CommonLevel = o.CommonLevel
 	v.Switch(o.Ring)
 	v.Clock = newClock(o, v)
 	n.view, n.clock = v, v.Clock

@@ -39,6 +39,9 @@ func (o *op) Reads() object.ReadSet {
 	return rs
 }
 
+func (*op) Needs() Needs     { return Needs{} }
+func (*op) Outcome() Outcome { return Outcome{} }
+
 func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	t, ok := v.Keys[0].Text()
 	o.saw, o.had, o.now = string(t.AppendTo(nil)), ok, in.Stamp

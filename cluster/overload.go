@@ -21,11 +21,8 @@ func (n *Node) Overload() Overload {
 	return Overload{Crowded: crowded, Expired: expired}
 }
 
-// AnyWriteStall reports whether the store of any healthy member waits for a flush or a compaction. That member keeps the writes that it
-// receives meanwhile in memory, even if the other replicas make the quorums. It takes no lock.
-func (n *Node) AnyWriteStall() bool { return n.busy.AnyStall() }
-
-// WriteStallAt is AnyWriteStall for the replicas of one slot. It does not block.
+// WriteStallAt reports whether the store of a healthy replica of a slot waits for a flush or a compaction. That replica keeps the writes that
+// it receives meanwhile in memory, even if the other replicas make the quorums. It does not block.
 func (n *Node) WriteStallAt(slot object.Slot) bool { return n.busy.StallAt(slot) }
 
 // Remote reports whether an operation at a level may have to wait for another datacenter, or for a sick or late replica. It does not block.

@@ -60,7 +60,7 @@ type sized struct {
 	bytes int
 }
 
-func (s sized) Bytes() int { return s.bytes }
+func (s sized) Needs() Needs { return Needs{Bytes: s.bytes} }
 
 // An operation is refused if its bytes cannot reach enough nodes in time.
 func TestTooLongOperations(t *testing.T) {

@@ -325,6 +325,9 @@ func (o setFieldsOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte("k")}}, Elements: o}
 }
 
+func (setFieldsOp) Needs() Needs     { return Needs{} }
+func (setFieldsOp) Outcome() Outcome { return Outcome{} }
+
 func (o setFieldsOp) Eval(_ *object.Input, _ *object.View, m *object.Mutation) {
 	m.Changes = make([]object.Change, 0, len(o))
 	for _, e := range o {

@@ -76,6 +76,9 @@ func (o *textOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte(o.key)}}, Blind: o.verb == "SET"}
 }
 
+func (o *textOp) Needs() Needs   { return Needs{Forward: o} }
+func (*textOp) Outcome() Outcome { return Outcome{} }
+
 func (o *textOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	text, _ := v.Keys[0].Text()
 	switch o.verb {

@@ -187,7 +187,7 @@ func (t *tierWait) visit(slot object.Slot, probe, keep dynamo.KeyLoad) error {
 // rehearseCall fetches the rows of a call in one slot of a cluster. It evaluates only a copy of the operation, since an evaluation fixes a
 // script's time and adds to the rows that the replicas compare.
 func (t *tierWait) rehearseCall(c *Call) {
-	h, needs := t.rehearsalOf(c), dynamo.NeedsOf(c.Op)
+	h, needs := t.rehearsalOf(c), c.Op.Needs()
 	if dynamo.Searches(c.Op) && needs.Forward != nil && needs.Bytes <= readahead.MaxParsed {
 		op, err := t.node.partitions.of(c.Slot).Parse(c.Slot, needs.Forward.AppendBody(nil))
 		if err == nil {

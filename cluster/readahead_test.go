@@ -30,6 +30,8 @@ func (s *coldStore) Fetch(key []byte) bool {
 	return !cached && bytes.Contains(key, []byte("slow"))
 }
 
+func (*coldStore) WaitsForTier() bool { return false }
+
 func (s *coldStore) Warm(key []byte) bool {
 	if !s.Fetch(key) {
 		return false

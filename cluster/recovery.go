@@ -19,53 +19,8 @@ import (
 // Receipt says that a primary has stored a write, and what it replied.
 type Receipt = receipt.Receipt
 
-// ClientOp is the operation of a client's command. When another node fails, Finish tries it again as far as that is safe: see
-// docs/design/replication.md#recovery. The methods are called during Finish, one at a time for each operation.
-type ClientOp interface {
-	ForwardedOp
-	dynamo.Recoverable
-	// Abandoned reports whether the client has gone.
-	Abandoned() bool
-	// Pops reports whether the operation takes elements from lists or sorted sets, so that it is recovered by Renewal.
-	Pops() bool
-	// Renewal returns the operation that keeps a pop from losing elements, if the pop was forwarded when the clock read after and may be stored
-	// on a dead node. REQUIRES: it WantsReceipt and Pops.
-	Renewal(after object.HLC) ForwardedOp
-	// Repeat returns the operation that completes an overwrite which was forwarded when the clock read after. first is its receipt, or nil.
-	// REQUIRES: it WantsReceipt and is no pop.
-	Repeat(after object.HLC, first *Receipt) Repeat
-}
-
-// Repeat is a write that runs a second time, unless another write has come in between.
-type Repeat interface {
-	ForwardedOp
-	// Decided reports whether the reply is that of the write.
-	Decided() bool
-}
-
-// ContendedRepeat is a Repeat that can be decided although another write has come in between.
-type ContendedRepeat interface {
-	Repeat
-	// Cover says that no earlier run has a stamp above limit. It comes before the first try.
-	Cover(limit object.HLC)
-	// Confirm decides an undecided repeat with the reply of the receipt.
-	Confirm()
-	// Excuse lets the next try pass over the writes that have left the latest try undecided. It returns false if that cannot help.
-	Excuse() bool
-}
-
-var _ recovery.ContendedRepeat = ContendedRepeat(nil)
-
 // Transient reports whether an operation has failed without storing anything, although enough replicas seem to be reachable.
 func Transient(err error) bool { return recovery.Transient(err) }
-
-// recoveredOp is a ClientOp as a recovery.Op.
-type recoveredOp struct{ ClientOp }
-
-// Repeat implements recovery.Op.
-func (o recoveredOp) Repeat(after object.HLC, first *Receipt) recovery.Repeat {
-	return o.ClientOp.Repeat(after, first)
-}
 
 // retryCalls recovers the failed calls of one Finish. A recovery mostly waits, and receipts are kept only for seconds. So the slots are
 // recovered side by side, as their calls have run. The calls of one slot keep their order.
@@ -101,11 +56,11 @@ func (n *Node) retryCalls(calls []*Call) {
 
 // retryCall carries out the recovery of a call that has failed while it waited for other nodes. The call has its final result afterwards.
 func (n *Node) retryCall(c *Call) {
-	op, ok := dynamo.NeedsOf(c.Op).Recovery.(ClientOp)
-	if !ok {
+	op := c.Op.Needs().Recovery
+	if op == nil {
 		return
 	}
-	done := c.machine.Recover(recoveredOp{op}, recoveryPeers{n})
+	done := c.machine.Recover(op, recoveryPeers{n})
 	if c.Err != nil && done.Path[0] != recovery.NotRecoverable {
 		n.log.Debug("the recovery of an operation has failed", "slot", c.Slot, "decisions", done.Path, "error", c.Err, "latest", done.Latest)
 	}

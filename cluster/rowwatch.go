@@ -15,27 +15,17 @@ import (
 type RowWatch interface {
 	// Watches reports whether anybody wants to hear. It is called for every batch.
 	Watches() bool
-	// Changed reports that rows of these keys were stored in one batch. by is the operation that this node ran, if only that operation has
-	// changed the keys; else nil.
-	Changed(keys [][]byte, by any)
+	// Changed reports that rows of these keys were stored in one batch. author is the Author of the operation that this node ran, if only
+	// that operation has changed the keys; else nil.
+	Changed(keys [][]byte, author any)
 	// Flushed reports that a database was cleared, as far as a partition holds it.
 	Flushed()
-}
-
-// SoleWriter is an operation that RowWatch.Changed can name even if it has run in a batch.
-type SoleWriter interface {
-	// SoleKeys returns the names of the keys that the operation has changed, and no other member of its batch has.
-	SoleKeys() [][]byte
+	// Receive takes a body that Node.SendToWatch has sent. It runs on the link's goroutine, with no mutex held.
+	Receive(from object.NodeID, body []byte)
 }
 
 // WatchRows sets who hears of rows that change.
 func (n *Node) WatchRows(w RowWatch) { n.rowWatch.current.Store(&w) }
-
-// peerWatch is a RowWatch that exchanges messages with the watches of other nodes.
-type peerWatch interface {
-	// Receive takes a body that Node.SendToWatch has sent. It runs on the link's goroutine, and must not wait.
-	Receive(from object.NodeID, body []byte)
-}
 
 // SendToWatch passes a body to the method Receive of another node's RowWatch. It never waits, and returns false if it has not sent the
 // body. A short body keeps its place among all messages to that node, but may be lost.
@@ -73,9 +63,7 @@ type rowNotifier struct{ current atomic.Pointer[RowWatch] }
 // receive handles ask.Tracking.
 func (r *rowNotifier) receive(from object.NodeID, _ wire.Header, body []byte) {
 	if w := r.current.Load(); w != nil {
-		if watch, ok := (*w).(peerWatch); ok {
-			watch.Receive(from, body)
-		}
+		(*w).Receive(from, body)
 	}
 }
 
@@ -88,7 +76,7 @@ func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {
 	watch := *w
 	var by any
 	if len(ops) == 1 {
-		by = ops[0]
+		by, _ = ops[0].Author()
 	}
 	var keys [][]byte
 	flushed := false
@@ -115,16 +103,16 @@ func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {
 	}
 }
 
-// notifySoleWriters reports the keys that have a SoleWriter, and returns the remaining keys.
+// notifySoleWriters reports the keys that only one operation has changed, and returns the remaining keys.
 func notifySoleWriters(watch RowWatch, keys [][]byte, ops []dynamo.Storer) [][]byte {
 	reported := map[string]bool{}
 	for _, op := range ops {
-		w, ok := op.(SoleWriter)
-		if !ok || len(w.SoleKeys()) == 0 {
+		author, sole := op.Author()
+		if len(sole) == 0 {
 			continue
 		}
-		watch.Changed(w.SoleKeys(), op)
-		for _, key := range w.SoleKeys() {
+		watch.Changed(sole, author)
+		for _, key := range sole {
 			reported[string(key)] = true
 		}
 	}

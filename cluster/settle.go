@@ -6,8 +6,6 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-
-	"github.com/rondokv/rondo/engine/object"
 )
 
 // commitWaiters wait for the disk in place of goroutines that have deadlines to keep: those of connections, and the ticker. A sync takes far
@@ -121,27 +119,20 @@ func (q *commitQueue) run(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// separateCommit is a commit that can be synced without delaying the store's other commits.
-type separateCommit interface {
-	// HardenApart is Harden, except that later commits do not wait for the sync.
-	HardenApart() object.Commit
-}
-
 // hardenLocked makes a batch wait for a sync if the core asks for that. A partition's batches become durable in order, so a batch also
 // waits while an earlier batch needs a sync.
 func (p *partition) hardenLocked(b stored, asked bool) stored {
 	if !asked && p.syncsUpTo <= p.durable.Load() {
 		return b
 	}
-	separate, ok := b.commit.(separateCommit)
-	if !ok || p.alone {
+	if p.alone {
 		b.commit = b.commit.Harden()
 		return b
 	}
 	if asked {
 		p.syncsUpTo = b.batch
 	}
-	b.commit, b.syncs = separate.HardenApart(), true
+	b.commit, b.syncs = b.commit.HardenApart(), true
 	return b
 }
 

@@ -14,8 +14,9 @@ import (
 // gatedCommit becomes durable when it is closed.
 type gatedCommit chan struct{}
 
-func (c gatedCommit) Wait() error           { <-c; return nil }
-func (c gatedCommit) Harden() object.Commit { return c }
+func (c gatedCommit) Wait() error                { <-c; return nil }
+func (c gatedCommit) Harden() object.Commit      { return c }
+func (c gatedCommit) HardenApart() object.Commit { return c }
 
 func TestRoundsOfCommitWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -105,14 +105,11 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 // clientRead makes a read recoverable.
 type clientRead struct {
 	*textOp
-	writeRecovery
+	dynamo.NoRepeat
 }
 
-// writeRecovery adds the methods that a read does not need.
-type writeRecovery struct{ ClientOp }
-
-func (clientRead) Abandoned() bool    { return false }
-func (clientRead) WantsReceipt() bool { return false }
+func (clientRead) Abandoned() bool { return false }
+func (r clientRead) Needs() Needs  { return Needs{Forward: r, Recovery: r} }
 
 // A read has seen a write that does not become durable. Another replica answers it.
 func TestReadLeavesADiskThatHangs(t *testing.T) {

@@ -51,7 +51,8 @@ func (s *heldStore) Apply(ws []object.Write) (object.Commit, error) {
 	return s.ApplyFreeing(ws)
 }
 
-func (c *heldCommit) Harden() object.Commit { return c }
+func (c *heldCommit) Harden() object.Commit      { return c }
+func (c *heldCommit) HardenApart() object.Commit { return c }
 
 func (s *heldStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
 	s.mu.Lock()

@@ -154,6 +154,8 @@ func (*coldRow) WatchScan(scan func()) { scan() }
 func (r *coldRow) Fetch(key []byte) bool {
 	return r.cold.Load() && bytes.Equal(key, spanOfKey("cold").Lo)
 }
+func (*coldRow) WaitsForTier() bool { return false }
+
 func (r *coldRow) Warm(key []byte) bool { return r.Fetch(key) && r.cold.Swap(false) }
 
 func (r *coldRow) Get(dst, key []byte) ([]byte, error) {

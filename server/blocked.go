@@ -368,7 +368,7 @@ const manyKeys = 32
 
 // keySieve rules out the keys on which a blocking command need not run. It serves one try, since levels and the ring can change while the command waits.
 type keySieve struct {
-	node   executor.Surveyor
+	node   Node
 	keys   []object.KeyRef
 	slotOf func(object.KeyRef) object.Slot
 	level  cluster.Level
@@ -376,12 +376,11 @@ type keySieve struct {
 
 // newKeySieve returns false if the command must do without surveys.
 func newKeySieve(s *session, keys []object.KeyRef, write bool) (keySieve, bool) {
-	node, ok := s.srv.node.(executor.Surveyor)
-	if !ok || len(keys) < manyKeys {
+	if len(keys) < manyKeys {
 		return keySieve{}, false
 	}
 	level, ok := s.exec.SurveyLevel(keys, write)
-	return keySieve{node: node, keys: keys, slotOf: s.srv.opt.Layout.Slot, level: level}, ok
+	return keySieve{node: s.srv.node, keys: keys, slotOf: s.srv.opt.Layout.Slot, level: level}, ok
 }
 
 // sift surveys some keys, given by their indexes, and returns those that drop has not ruled out. elements is in step with some, or nil.

@@ -16,8 +16,9 @@ import (
 
 type trackedPort struct{ net.Listener }
 
-func (trackedPort) Admitted(*conn.Conn) {}
-func (trackedPort) CutOff() bool        { return false }
+func (trackedPort) Admitted(*conn.Conn)                      {}
+func (trackedPort) MasterOf(*conn.Conn, string, bool) string { return "" }
+func (trackedPort) CutOff() bool                             { return false }
 
 type replicaPort struct{ trackedPort }
 

@@ -48,7 +48,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		if prefetched <= 0 {
 			prefetched = s.prefetch(cmds)
 		}
-		if s.srv.tier != nil {
+		if s.srv.tiered {
 			fetched = s.fetchAhead(cmds, fetched)
 		}
 		n := s.coalesce(cmds)

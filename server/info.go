@@ -15,18 +15,11 @@ func infoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	_, req.TCPPort = listenAddr(s.shown)
 	req.ClusterPort, req.Replication = !s.seesWhole(), s.replication()
 	req.ClusterPort = req.ClusterPort && !s.hidesCluster(req.Sections)
-	if keys, ok := s.srv.keys.(databaseFinder); ok && s.mode == plainMode {
-		req.Databases = keys.DatabasesAnywhere
+	if s.mode == plainMode {
+		req.Databases = s.srv.keys.DatabasesAnywhere
 	}
 	return s.srv.info.Info(req)
 }
-
-// databaseFinder is a Keyspace that knows the databases of other nodes.
-type databaseFinder interface {
-	DatabasesAnywhere() [databases]keyspace.Database
-}
-
-var _ databaseFinder = (*keyspace.Keyspace)(nil)
 
 // hidesCluster reports whether a standalone node must deny being a cluster, because a copy tool would take only database 0.
 // INFO without sections never does: old cluster clients of redis-py begin with it.

@@ -40,14 +40,8 @@ func keyInfoCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	)
 }
 
-// readClock returns a node's time, with its era if the node has one.
-func readClock(n Node) object.HLC {
-	var era object.EraID
-	if clock, ok := n.(interface{ Latest() object.HLC }); ok {
-		era = clock.Latest().EraID()
-	}
-	return era.At(n.NowMillis())
-}
+// readClock returns a node's time, with its era.
+func readClock(n Node) object.HLC { return n.Latest().EraID().At(n.NowMillis()) }
 
 // replicaReply describes one replica.
 func replicaReply(t *topology.Topology, r *cluster.KeyReport, newest *fieldStamps, now object.HLC) resp.Value {

@@ -148,7 +148,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	var err error
 	m, scope, level := s.presumedMap(oldmap.Forever), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
 	if len(m.Missing) > 0 {
-		err = s.srv.oldMaps.node.FlushFor(m, scope, db, level)
+		err = s.srv.node.FlushFor(m, scope, db, level)
 	} else {
 		err = s.srv.node.Flush(scope, db, level)
 	}
@@ -182,23 +182,6 @@ func (s *Server) nodeError(err error, port mode) resp.Value {
 	return s.executors.ResultOf(err, port == clusterMode).Reply
 }
 
-// keyReader is the part of a Keyspace that depends on the consistency level.
-type keyReader interface {
-	Scan(scope keyspace.Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error)
-	Keys(scope keyspace.Scope, db uint8, fn func(name []byte) bool) error
-	RandomKey(scope keyspace.Scope, db uint8) (name []byte, ok bool, err error)
-	Size(scope keyspace.Scope, db uint8) (int64, error)
-	SlotSize(slot object.Slot) (int64, error)
-	SlotKeys(slot object.Slot, limit int) ([][]byte, error)
-}
-
-// leveledKeyspace is a Keyspace that can read at a consistency level.
-type leveledKeyspace interface {
-	At(level cluster.Level, client keyspace.Client) keyspace.Reader
-}
-
-var _ leveledKeyspace = (*keyspace.Keyspace)(nil)
-
 // lister is the keyspace.Client of one command that lists or counts keys.
 type lister struct {
 	s     *session
@@ -206,16 +189,12 @@ type lister struct {
 }
 
 // keyReader returns the keyspace at the read level of a session. LINEAR reads as QUORUM, because a listing is not one atomic step.
-func (s *session) keyReader(m keyspace.ClientMap) keyReader {
-	keys, ok := s.srv.keys.(leveledKeyspace)
-	if !ok {
-		return s.srv.keys
-	}
+func (s *session) keyReader(m keyspace.ClientMap) keyspace.Reader {
 	l := lister{s: s, level: s.exec.Levels.Current().Read}
 	if l.level.Level == cluster.LevelLinear {
 		l.level.Level = cluster.LevelQuorum
 	}
-	return keys.At(l.level, l).For(m)
+	return s.srv.keys.At(l.level, l).For(m)
 }
 
 func (l lister) Slot(key object.KeyRef) object.Slot { return l.s.srv.opt.Layout.Slot(key) }

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
@@ -280,8 +280,7 @@ func TestShutdownCommand(t *testing.T) {
 // panicKeyspace panics on demand.
 type panicKeyspace struct{ server.Keyspace }
 
-func (panicKeyspace) Keys(keyspace.Scope, uint8, func([]byte) bool) error   { panic("keys") }
-func (panicKeyspace) SlotKeys(object.Slot, int) (names [][]byte, err error) { panic("slot") }
+func (panicKeyspace) At(cluster.Level, keyspace.Client) keyspace.Reader { panic("keys") }
 
 func TestPanicCostsOneConnection(t *testing.T) {
 	r := servertest.NewServer(t, func(o *server.Options) { o.Keys = panicKeyspace{o.Keys} })

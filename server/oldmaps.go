@@ -6,10 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/server/internal/oldmap"
 	"github.com/rondokv/rondo/server/internal/redirect"
@@ -22,30 +19,18 @@ const ledgerWait = time.Second
 // ledgerSources is how many ledgers a starting node copies. One could be of another starting node.
 const ledgerSources = 3
 
-// standInNode is a Node that can stand in for the primaries that a client's slot map lacks.
-type standInNode interface {
-	SlotMaps() *ask.Circular
-	AllHave(wire.FeatureLevel) bool
-	FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level cluster.Level) error
-}
-
-var _ standInNode = (*cluster.Node)(nil)
-
 // oldMaps connects this node's ledger of slot maps with the ledgers of the other nodes. Any goroutine may use it.
 type oldMaps struct {
 	ledger  oldmap.Ledger
-	node    standInNode // nil: every map counts as current
+	node    peers
 	history func() *redirect.History
 	nanos   func() int64
 	copied  bool // another node has answered the request for its ledger. Only share uses it
 }
 
 func newOldMaps(node Node, history func() *redirect.History, nanos func() int64) *oldMaps {
-	m := &oldMaps{history: history, nanos: nanos}
-	if n, ok := node.(standInNode); ok {
-		m.node = n
-		n.SlotMaps().Attend(m.answer)
-	}
+	m := &oldMaps{node: node, history: history, nanos: nanos}
+	node.SlotMaps().Attend(m.answer)
 	return m
 }
 
@@ -55,7 +40,7 @@ func (m *oldMaps) answer(question []byte) []byte {
 
 // share exchanges the ledger's records with the other nodes, so that they outlive this process.
 func (m *oldMaps) share() {
-	if m.node == nil || m.copied && !m.ledger.HasNews() {
+	if m.copied && !m.ledger.HasNews() {
 		return
 	}
 	t := m.history().Map
@@ -77,9 +62,6 @@ func (m *oldMaps) share() {
 
 // judge asks all primaries about a client that is at this node.
 func (m *oldMaps) judge(q oldmap.Question, c oldmap.Caution, nowMillis int64) oldmap.Verdict {
-	if m.node == nil {
-		return oldmap.Verdict{}
-	}
 	t, question := m.history().For(q.Local).Map, q.Encode()
 	m.ledger.Visit(q.Host, t, nowMillis)
 	self, primaries := t.Members[t.SelfIndex].Node, oldmap.Primaries(t)
@@ -144,9 +126,7 @@ func (s *session) recordRoute(h *redirect.History, slot object.Slot) {
 		s.routes = make(map[object.NodeID]time.Duration)
 	}
 	s.routes[primary] = now
-	if m := s.srv.oldMaps; m.node != nil && m.node.AllHave(wire.FeatureLevel8) { // older nodes would reach another verdict
-		m.ledger.Route(s.host(), primary, now)
-	}
+	s.srv.oldMaps.ledger.Route(s.host(), primary, now)
 }
 
 // recordListing records that the client's map has this node, because the client lists its keys.

@@ -110,7 +110,7 @@ func (s *session) answer() {
 // writeReplies encodes the replies of settled steps. It returns the ns that it has spent reading long collections. The replies of a large
 // chunk change the forecasts of their commands.
 func (s *session) writeReplies(steps []*step, large bool) (walked int64) {
-	check := s.tracked // whether the node is cut off: once is enough for steps that ran together
+	check := s.tracked != nil // whether the node is cut off: once is enough for steps that ran together
 	if s.srv.tracker.Clients() > 0 {
 		s.beginInvalidations()
 	}

@@ -12,10 +12,11 @@ import (
 
 // clientPort is a listener, and how its clients are served.
 type clientPort struct {
-	ln    net.Listener
-	mode  mode
-	role  role
-	shown net.Listener // whose address INFO and CONFIG GET show; nil: see Options.mainListener
+	ln      net.Listener
+	tracked TrackedListener // ln, or nil
+	mode    mode
+	role    role
+	shown   net.Listener // whose address INFO and CONFIG GET show; nil: see Options.mainListener
 }
 
 // clientPorts returns the ports that are open.
@@ -25,8 +26,8 @@ func (o *Options) clientPorts() []clientPort {
 		{ln: o.ClusterReplica, mode: clusterMode, role: clusterReplicaRole, shown: o.ClusterReplica},
 		{ln: o.Forward, mode: plainMode, shown: o.Forward},
 		{ln: o.Socket, mode: plainMode},
-		{ln: o.Tracked, mode: plainMode},
-		{ln: o.Replica, mode: plainMode, role: sentinelReplicaRole},
+		{ln: o.Tracked, tracked: o.Tracked, mode: plainMode},
+		{ln: o.Replica, tracked: o.Replica, mode: plainMode, role: sentinelReplicaRole},
 	}, func(p clientPort) bool { return p.ln == nil })
 }
 
@@ -59,6 +60,9 @@ type TrackedListener interface {
 	// CutOff is called when a command has failed for lack of replicas. If it returns true, the connection is closed in place of
 	// the reply. It may block for a few seconds.
 	CutOff() bool
+	// MasterOf returns the host:port that a client knows as the master; empty if that is this port. It is called whenever the client is
+	// shown the role, with the name of its library, and with whether it tries out what kind of server it has. Any goroutine may call it.
+	MasterOf(client *conn.Conn, library string, probes bool) string
 }
 
 // ReplicaListener is a listener whose clients are told that the node is a replica. They are served like all other clients.
@@ -66,14 +70,6 @@ type ReplicaListener interface {
 	TrackedListener
 	// Master returns the host:port that a client knows as the master. Any goroutine may call it.
 	Master(client net.Conn) string
-}
-
-// StandbyListener is a listener that has the role of a replica for some clients. They are served like all other clients.
-type StandbyListener interface {
-	TrackedListener
-	// MasterOf returns the host:port that a client knows as the master; empty if that is this port. It is called whenever the client is
-	// shown the role, with the name of its library, and with whether it tries out what kind of server it has. Any goroutine may call it.
-	MasterOf(client *conn.Conn, library string, probes bool) string
 }
 
 // splitMaster splits the address of a master, which is valid or empty.
@@ -85,11 +81,10 @@ func splitMaster(addr string) (host string, port int) {
 
 // admitAt returns the admission of a listener's connections.
 func (s *Server) admitAt(p clientPort) conn.Admit {
-	tracked, _ := p.ln.(TrackedListener)
 	return func(c *conn.Conn) (conn.Handler, resp.Error) {
 		handler, refusal := s.admit(p, c)
-		if refusal == "" && tracked != nil {
-			tracked.Admitted(c)
+		if refusal == "" && p.tracked != nil {
+			p.tracked.Admitted(c)
 		}
 		return handler, refusal
 	}

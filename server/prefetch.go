@@ -32,19 +32,6 @@ func (s *session) prefetch(cmds [][][]byte) int {
 	return len(cmds)
 }
 
-// tieredNode is a Node that may have a storage tier. See cluster.Node for the contract of each method.
-type tieredNode interface {
-	Tiered() bool
-	FetchAhead(key object.KeyRef, slot object.Slot)
-}
-
-func tierOf(n Node) tieredNode {
-	if t, ok := n.(tieredNode); ok && t.Tiered() {
-		return t
-	}
-	return nil
-}
-
 // fetchWindow is how many commands of a pipeline fetch their keys from the tier together.
 const fetchWindow = 128
 
@@ -60,7 +47,7 @@ func (s *session) fetchAhead(cmds [][][]byte, done int) int {
 		args := cmds[done]
 		if at := s.srv.table.find(args[0]).firstKey(args); at > 0 && at < len(args) {
 			ref := object.KeyRef{DB: s.db, Name: args[at]}
-			s.srv.tier.FetchAhead(ref, s.srv.opt.Layout.Slot(ref))
+			s.srv.node.FetchAhead(ref, s.srv.opt.Layout.Slot(ref))
 		}
 	}
 	return done

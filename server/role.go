@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/server/topology"
 )
 
-// role is what a port tells its clients that the node is. Nodes have no roles, so a port keeps its role, except for a StandbyListener.
+// role is what a port tells its clients that the node is. Nodes have no roles, so a port keeps its role, except for a TrackedListener.
 type role uint8
 
 const (
@@ -36,8 +36,8 @@ func (s *session) replication() (r info.Replication) {
 	switch self := s.srv.self(); {
 	case s.role == sentinelReplicaRole:
 		r.MasterHost, r.MasterPort = splitMaster(s.srv.opt.Replica.Master(s.conn))
-	case s.standby != nil:
-		r.MasterHost, r.MasterPort = splitMaster(s.standby.MasterOf(s.conn, s.attrs.library(), s.probes))
+	case s.tracked != nil:
+		r.MasterHost, r.MasterPort = splitMaster(s.tracked.MasterOf(s.conn, s.attrs.library(), s.probes))
 	case s.role == clusterReplicaRole:
 		r.MasterHost, r.MasterPort, r.ReadOnly, r.Offset = self.Host, self.Port, true, self.ReplicationOffset()
 	case s.port == clusterMode:

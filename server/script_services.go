@@ -19,14 +19,6 @@ import (
 	"github.com/rondokv/rondo/server/stats"
 )
 
-// clockSkipper is a Node that can give each script its own TIME, as a *cluster.Node can: see command.Services.
-type clockSkipper interface {
-	SkipClock(present object.HLC, readings int) object.HLC
-}
-
-// busyMarker is a Node for which other nodes can wait, as they can for a *cluster.Node: see command.Services.
-type busyMarker interface{ MarkBusy() }
-
 // scriptServices returns what scripts need of a server.
 func (s *Server) scriptServices() command.Services {
 	topic := func(shard bool) pubsub.Topic {
@@ -35,19 +27,11 @@ func (s *Server) scriptServices() command.Services {
 		}
 		return pubsub.Channel
 	}
-	var skipClock func(object.HLC, int) object.HLC
-	if clock, ok := s.node.(clockSkipper); ok {
-		skipClock = clock.SkipClock
-	}
-	var busy func()
-	if node, ok := s.node.(busyMarker); ok {
-		busy = node.MarkBusy
-	}
 	return command.Services{
-		Busy:       busy,
-		Tiered:     tierOf(s.node) != nil,
+		Busy:       s.node.MarkBusy,
+		Tiered:     s.tiered,
 		Pool:       new(sync.Pool),
-		SkipClock:  skipClock,
+		SkipClock:  s.node.SkipClock,
 		TracksUses: s.node.Evictor().Tracking,
 		Prepare:    s.followForScript,
 		Publish: func(shard bool, channel, payload []byte) {
@@ -194,7 +178,7 @@ func (c scriptCall) randomKey(all *command.Keyspace) (resp.Value, error) {
 func (c scriptCall) flush(all *command.Keyspace) (resp.Value, error) {
 	dbs := object.DBSetOf(c.caller.DB())
 	if c.cmd.Name == "flushall" {
-		dbs = (1<<object.DBCount - 1) &^ outboxOf(c.srv.node).FeedDB()
+		dbs = (1<<object.DBCount - 1) &^ c.srv.node.Outbox().FeedDB()
 	}
 	return resp.OK(), all.Flush(dbs)
 }
@@ -215,15 +199,13 @@ func (c scriptCall) info() resp.Value {
 type scriptLister struct {
 	srv   *Server
 	port  mode
-	keys  keyReader
+	keys  keyspace.Reader
 	began int64
 }
 
 func newScriptLister(srv *Server, port mode) *scriptLister {
-	l := &scriptLister{srv: srv, port: port, keys: srv.keys, began: srv.nanos()}
-	if keys, ok := srv.keys.(leveledKeyspace); ok {
-		l.keys = keys.At(cluster.Level{Level: cluster.LevelQuorum}, l)
-	}
+	l := &scriptLister{srv: srv, port: port, began: srv.nanos()}
+	l.keys = srv.keys.At(cluster.Level{Level: cluster.LevelQuorum}, l)
 	return l
 }
 

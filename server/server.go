@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/machine/cores"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/route/order"
@@ -57,8 +56,8 @@ type Server struct {
 	scratch      sync.Pool // of *scratch
 	// replyBuffers holds empty buffers (*[]byte) that are too large for a scratch.
 	replyBuffers sync.Pool
-	tier         tieredNode // nil without a storage tier
-	upcoming     sync.Pool  // of *cluster.Upcoming
+	tiered       bool      // the node has a storage tier
+	upcoming     sync.Pool // of *cluster.Upcoming
 	totals       counter.Totals
 	levels       counter.Levels
 	executors    *executor.Shared
@@ -102,7 +101,7 @@ func New(o Options) (*Server, error) {
 	if o.Events == nil {
 		o.Events = new(KeyEvents)
 	}
-	limits := command.Limits{Layout: o.Layout, Events: o.Events.notifier().Noted, Full: o.Node.Evictor().Full, FeedDB: outboxOf(o.Node).FeedDB}
+	limits := command.Limits{Layout: o.Layout, Events: o.Events.notifier().Noted, Full: o.Node.Evictor().Full, FeedDB: o.Node.Outbox().FeedDB}
 	var s *Server
 	limits.LiveMaxString = func() int64 { return s.live.Load().MaxBulk }
 	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }
@@ -120,7 +119,7 @@ func New(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{opt: o, node: o.Node, tier: tierOf(o.Node), keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
+	s = &Server{opt: o, node: o.Node, tiered: o.Node.Tiered(), keys: o.Keys, log: o.Logger, table: table, conns: conn.NewGroup(o.TLS, o.Logger), closed: make(chan struct{}), drained: make(chan struct{})}
 	s.conns.Ports = o.Ports
 	s.clientMemory = quota.NewPool()
 	s.history()
@@ -128,7 +127,7 @@ func New(o Options) (*Server, error) {
 	s.connectPushes()
 	s.openGate()
 	s.executors = executor.NewShared(executor.Options{
-		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate, RemoteGate: s.remoteGate, Remote: s.remote(), Expirer: o.Node.Expirer(),
+		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate, RemoteGate: s.remoteGate, Expirer: o.Node.Expirer(),
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
 		StoodStill: o.Node.StoodStill, Tracker: s.tracker,
 	})
@@ -150,31 +149,13 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// delayReporter is a Node that knows which members are stalled, late or far away.
-type delayReporter interface {
-	WriteStallAt(object.Slot) bool
-	Lateness() uint64
-	Remote(object.Slot, cluster.Level) bool
-}
-
-var _ delayReporter = (*cluster.Node)(nil)
-
-func (s *Server) remote() func(object.Slot, cluster.Level) bool {
-	if n, ok := s.node.(delayReporter); ok {
-		return n.Remote
-	}
-	return nil
-}
-
 func (s *Server) gateStats() admission.Stats { return s.gate.Stats().Plus(s.remoteGate.Stats()) }
 
 func (s *Server) openGate() {
 	o := admission.Options{
 		Timeout: cmp.Or(s.opt.OperationTimeout, cluster.DefaultTimeout), MaxBytes: s.opt.WaitingBytes,
 		Now: func() time.Duration { return time.Duration(s.nanos()) }, RoundTrip: s.opt.RoundTrip,
-	}
-	if n, ok := s.node.(delayReporter); ok {
-		o.Stalled, o.Lateness = n.WriteStallAt, n.Lateness
+		Stalled: s.node.WriteStallAt, Lateness: s.node.Lateness,
 	}
 	s.gate = admission.New(o)
 	o.Beside = s.gate

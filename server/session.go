@@ -62,10 +62,10 @@ type session struct {
 	role          role // of the listener
 	db            uint8
 	reply         replyMode
-	readOnly      bool // the client has sent READONLY
-	plain         bool // the client has selected another database than 0, which no cluster client does
-	tracked       bool // the listener is Options.Tracked or Options.Replica
-	afterSentinel bool // the last command was SENTINEL
+	readOnly      bool            // the client has sent READONLY
+	plain         bool            // the client has selected another database than 0, which no cluster client does
+	tracked       TrackedListener // Options.Tracked, Options.Replica or nil
+	afterSentinel bool            // the last command was SENTINEL
 	login         acl.Login
 
 	batch   batch
@@ -89,9 +89,8 @@ type session struct {
 	created int64  // srv.nanos
 	shared  bool   // the listener is Options.Tracked, and there is Options.AskPeers
 
-	shown   net.Listener    // as in clientPort
-	standby StandbyListener // the listener, or nil
-	probes  bool            // see detectProbe
+	shown  net.Listener // as in clientPort
+	probes bool         // see detectProbe
 
 	// The fields below are read by other goroutines, for CLIENT LIST.
 	attrs         clientAttrs
@@ -114,9 +113,8 @@ func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 	if p.shown != nil {
 		client.shown = p.shown
 	}
-	_, client.tracked = p.ln.(TrackedListener)
-	client.standby, _ = p.ln.(StandbyListener)
-	client.shared = client.tracked && p.role == masterRole && s.opt.AskPeers != nil
+	client.tracked = p.tracked
+	client.shared = p.tracked != nil && p.role == masterRole && s.opt.AskPeers != nil
 	if !s.sessions.add(client, s.live.Load().MaxClients) {
 		return nil, resp.ErrMaxClients
 	}

@@ -98,7 +98,7 @@ func (x *exportSource) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed
 	listing := x.s.srv.keys.List(db, x.s.exec.Levels.Current().Read, x.s.srv.opt.Layout.Slot)
 	return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) {
 		keys, more, err := listing.Next(dst)
-		if outboxOf(x.s.srv.node).FeedDB().Has(db) { // the feed describes only this cluster
+		if x.s.srv.node.Outbox().FeedDB().Has(db) { // the feed describes only this cluster
 			keys = slices.DeleteFunc(keys, func(k keyspace.Listed) bool { return outbox.IsStream(k.Name) })
 		}
 		if _, never := errors.AsType[*cluster.LevelError](err); never {

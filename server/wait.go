@@ -2,13 +2,11 @@ package server
 
 import (
 	"encoding/binary"
-	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -130,26 +128,10 @@ func (s *session) syncWrites(want, timeoutMs int64) int {
 	return copies
 }
 
-// replicaAsker is a Node that can address the replicas of a slot. With any other Node, each member counts as a replica.
-type replicaAsker interface {
-	Ring() *ring.Ring
-	SyncLogs(nodes []object.NodeID, timeout time.Duration) (next func() ([]byte, bool), stop func())
-	Silence(of object.NodeID) time.Duration
-}
-
-var _ replicaAsker = (*cluster.Node)(nil)
-
 // writtenReplicas returns, for each partition that the connection has written, the nodes that may have acknowledged the writes.
 func (s *session) writtenReplicas() [][]ring.NodeID {
 	slots, epoch := s.exec.TakeWritten()
-	if n, ok := s.srv.node.(replicaAsker); ok {
-		return ownersSince(n.Ring(), slots, ring.Epoch(epoch))
-	}
-	var all []ring.NodeID
-	for _, m := range s.exec.Topology.Members {
-		all = append(all, ring.NodeID(m.Node))
-	}
-	return [][]ring.NodeID{all}
+	return ownersSince(s.srv.node.Ring(), slots, ring.Epoch(epoch))
 }
 
 // ownersSince returns the owners of each slot. If a slot has moved since an epoch, it returns all members, as its former owners are unknown.
@@ -197,14 +179,13 @@ func (r *syncRound) run() (copies, synced int) {
 	}
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
-	next, stop := r.ask(nodes)
+	next, stop := r.srv.node.SyncLogs(nodes, time.Until(r.deadline))
 	defer stop()
 	own := r.srv.opt.Log
 	r.synced = map[object.NodeID]bool{own.node: slices.Contains(nodes, own.node) && own.sync() == nil}
 	r.heard = map[object.NodeID]bool{own.node: true}
-	asker, knows := r.srv.node.(replicaAsker)
 	for _, id := range nodes {
-		r.heard[id] = r.heard[id] || !knows || r.recent(asker.Silence(id))
+		r.heard[id] = r.heard[id] || r.recent(r.srv.node.Silence(id))
 	}
 	for {
 		copies, synced = r.count(nodes)
@@ -218,14 +199,6 @@ func (r *syncRound) run() (copies, synced int) {
 		}
 		r.take(answer, nodes)
 	}
-}
-
-// ask is cluster.Node.SyncLogs for any Node.
-func (r *syncRound) ask(nodes []object.NodeID) (next func() ([]byte, bool), stop func()) {
-	if n, ok := r.srv.node.(replicaAsker); ok {
-		return n.SyncLogs(nodes, time.Until(r.deadline))
-	}
-	return iter.Pull(slices.Values(r.srv.node.AskAll(ask.SyncLog, nil)))
 }
 
 // recent reports whether a message that came so long ago may have been an acknowledgement.

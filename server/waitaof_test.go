@@ -2,6 +2,8 @@ package server_test
 
 import (
 	"errors"
+	"iter"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -47,13 +49,14 @@ type syncingNode struct {
 	others *atomic.Pointer[[]*server.LogSyncer]
 }
 
-func (n syncingNode) AskAll(q ask.Question, _ []byte) (answers [][]byte) {
+func (n syncingNode) SyncLogs([]object.NodeID, time.Duration) (next func() ([]byte, bool), stop func()) {
+	var answers [][]byte
 	for _, l := range *n.others.Load() {
-		if a, err := l.Answer(0, nil); err == nil && q == ask.SyncLog {
+		if a, err := l.Answer(0, nil); err == nil {
 			answers = append(answers, a)
 		}
 	}
-	return answers
+	return iter.Pull(slices.Values(answers))
 }
 
 func TestWaitAOFOverNodes(t *testing.T) {

@@ -31,8 +31,6 @@ type (
 	HintPacer = local.HintPacer
 	// Checkpoints lets the cluster recognise an old copy of a node's disk.
 	Checkpoints = local.Checkpoints
-	// MemberCheckpoints are Checkpoints that can be required of single members.
-	MemberCheckpoints = local.MemberCheckpoints
 	// ReceiptLog has the receipts that a node has kept.
 	ReceiptLog = local.ReceiptLog
 )
@@ -43,8 +41,6 @@ type (
 	Op = request.Op
 	// ForwardedOp is an Op that can run on another node.
 	ForwardedOp = request.ForwardedOp
-	// Operation is an Op with Needs and an Outcome.
-	Operation = request.Operation
 	// Needs lists all that an operation can ask of the core and its driver.
 	Needs = request.Needs
 	// Outcome is the result of an evaluation, apart from its mutation and its reply.
@@ -63,7 +59,13 @@ type (
 	Parser = request.Parser
 
 	// Storer is the type of Needs.Stored.
-	Storer = request.Storer
+	Storer        = request.Storer
+	Rehearser     = request.Rehearser
+	SpanningOp    = request.SpanningOp
+	Repeat        = request.Repeat
+	NoRepeat      = request.NoRepeat
+	ElementSource = request.ElementSource
+	Elements      = request.Elements
 	// Compounder is the type of Needs.Compound.
 	Compounder = request.Compounder
 	// Recoverable is the type of Needs.Recovery.
@@ -82,12 +84,6 @@ type (
 
 // MaxExpiryFields is how many fields one ExpiryOp should name. It bounds for how long the operation holds its partition.
 const MaxExpiryFields = 128
-
-// NeedsOf returns the needs of any Op.
-func NeedsOf(op Op) Needs { return request.NeedsOf(op) }
-
-// OutcomeOf returns the outcome of any Op's latest evaluation.
-func OutcomeOf(op Op) Outcome { return request.OutcomeOf(op) }
 
 // ParseForwarded makes the operation that a peer has forwarded.
 func ParseForwarded(host Parser, m *wire.Forward) (ForwardedOp, error) {

@@ -13,7 +13,7 @@ type shrinkingBatch struct {
 	members int
 }
 
-func (b *shrinkingBatch) Len() int { return b.members }
+func (b *shrinkingBatch) Outcome() Outcome { return Outcome{Batch: true, Members: b.members} }
 
 func (b *shrinkingBatch) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	b.Op.Eval(in, v, m)

@@ -21,6 +21,9 @@ func (o *benchOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.keys[:], Blind: o.value != nil}
 }
 
+func (*benchOp) Needs() Needs     { return Needs{} }
+func (*benchOp) Outcome() Outcome { return Outcome{} }
+
 func (o *benchOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	if o.value != nil {
 		m.Set(0, o.value, 0)

@@ -22,6 +22,10 @@ func (l *checkpointLog) Require(c rollback.Checkpoint, _ object.HLC) bool {
 	return true
 }
 
+func (l *checkpointLog) RequireOf(_ []object.NodeID, c rollback.Checkpoint, mark object.HLC) bool {
+	return l.Require(c, mark)
+}
+
 // A round purges beside a member of a version without checkpoints, but must not require a checkpoint: that member would be refused after its upgrade.
 func TestCheckpointIsRequiredOnlyIfAllHaveIt(t *testing.T) {
 	for name, older := range map[string]int{"no older version": -1, "the primary": 0, "an owner": 1, "a member that is no owner": 3} {

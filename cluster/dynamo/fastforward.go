@@ -40,7 +40,7 @@ func (fw *fastForward) receive(f *FastPath, p *Partition, from object.NodeID, m 
 		return false
 	}
 	p.fast.remove(&fw.fastEntry)
-	NeedsOf(fw.req.Op).Forward.TakeReply(m.Body)
+	fw.req.Op.Needs().Forward.TakeReply(m.Body)
 	f.finish(fw.req, nil)
 	if body := fw.sent.Body; f.copies(len(body)) {
 		*fw = fastForward{}

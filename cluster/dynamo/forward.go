@@ -50,7 +50,7 @@ func (fw *forwarder) forwardTo(now Time, op *inflight.Op, to object.NodeID) {
 // describeRequest puts the operation and the levels of a request into a message.
 func describeRequest(m *wire.Forward, r *request.Call) {
 	m.Slot, m.Write, m.ReadLevel, m.WriteLevel = r.Slot, r.Write, uint8(r.ReadLevel.Level), uint8(r.WriteLevel.Level)
-	m.Sloppy, m.Register, m.Body = sloppyBits(r), r.InRegister(), NeedsOf(r.Op).Forward.AppendBody(m.Body)
+	m.Sloppy, m.Register, m.Body = sloppyBits(r), r.InRegister(), r.Op.Needs().Forward.AppendBody(m.Body)
 }
 
 // ErrStarting is the error of Host.Parse while the node cannot run the operations of clients yet. Another owner then runs the operation.
@@ -110,7 +110,7 @@ func forwardedCall(from object.NodeID, m *wire.Forward, op Op) *request.Call {
 
 // describeForwarded sets the operation and the levels of a peer's request.
 func describeForwarded(r *Request, m *wire.Forward, op Op) {
-	r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong = op, m.Slot, m.Write, len(m.Body), NeedsOf(op).Long != nil
+	r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong = op, m.Slot, m.Write, len(m.Body), op.Needs().Long != nil
 	r.ReadLevel = quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0}
 	r.WriteLevel = quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0}
 }
@@ -142,7 +142,7 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 		if r.Try().Born != 0 {
 			r.TakeReceipt(m.Body)
 		} else {
-			NeedsOf(r.Op).Forward.TakeReply(m.Body)
+			r.Op.Needs().Forward.TakeReply(m.Body)
 		}
 	case wire.StatusUnavailable:
 		err = &quorum.UnavailableError{Count: count(m.Count)}
@@ -252,7 +252,7 @@ func (fw *forwarder) forwardToNext(now Time, op *inflight.Op) bool {
 // of its time to get a stamp: storing it and replying take as many messages as forwarding and gathering do.
 func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time) {
 	ms, own := int64(m.Budget), wire.Origin{Node: en.Opts.ID, Inc: m.Asker, ID: m.ID}
-	switch o := NeedsOf(r.Op).Recovery; {
+	switch o := r.Op.Needs().Recovery; {
 	case r.From.Node != 0: // this node passes on another node's write
 		m.Origin, m.Try = r.From.Origin, r.From.Try
 	case r.Repeat != nil:
@@ -353,7 +353,7 @@ func (fw *forwarder) refuseHere(now Time, r *request.Call, err error) {
 
 // passesOn reports whether an error is about this node's rows only, and another owner can be asked.
 func (fw *forwarder) passesOn(r *request.Call, err error) bool {
-	if NeedsOf(r.Op).Forward == nil || r.From.Node != 0 || !r.MayRunElsewhere(err) {
+	if r.Op.Needs().Forward == nil || r.From.Node != 0 || !r.MayRunElsewhere(err) {
 		return false
 	}
 	for i, id := range fw.Place.IDs[:fw.Place.Lead] {

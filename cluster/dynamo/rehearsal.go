@@ -13,18 +13,10 @@ import (
 	"github.com/rondokv/rondo/internal/route/progress"
 )
 
-// Rehearser is an Op that can be evaluated only to find its rows.
-type Rehearser interface {
-	// Searches reports whether an evaluation may well ask for rows beyond the read set.
-	Searches() bool
-	// Rehearse is Eval without a reply or any other effect. The keys of the view are of different instants.
-	Rehearse(in *object.Input, v *object.View, m *object.Mutation)
-}
-
 // Searches reports whether a Rehearsal evaluates an operation.
 func Searches(op Op) bool {
-	r, ok := op.(Rehearser)
-	return ok && r.Searches()
+	r := op.Needs().Rehearsal
+	return r != nil && r.Searches()
 }
 
 // KeyLoad reads rows of one key from its partition. It is no step, but needs the partition's mutex and a Workspace.
@@ -123,11 +115,11 @@ func (h *Rehearsal) grow(more *object.ReadSet) error {
 	return h.visitAll(more, len(r.Exec.View.Keys), true)
 }
 
-// rehearsed is a Rehearser whose changes are dropped.
+// rehearsed is an operation that Searches, and whose changes are dropped.
 type rehearsed struct{ Op }
 
 func (o rehearsed) Eval(in *object.Input, v *object.View, m *object.Mutation) {
-	o.Op.(Rehearser).Rehearse(in, v, m)
+	o.Needs().Rehearsal.Rehearse(in, v, m)
 	m.Changes = m.Changes[:0]
 }
 

@@ -13,6 +13,7 @@ import (
 
 // storyOp is an operation of a story: one verb of Redis's, or several in a MULTI.
 type storyOp struct {
+	NoRepeat
 	s      *stage
 	number int
 	text   string
@@ -87,7 +88,7 @@ func parseStoryOp(s *stage, text string) (*storyOp, error) {
 
 type storyBarrier struct{ *storyOp }
 
-func (storyBarrier) IsBarrier() {}
+func (b storyBarrier) Needs() Needs { return Needs{Barrier: true, Forward: b, Recovery: b} }
 
 // marked returns the operation as the core is to see it.
 func (op *storyOp) marked() ForwardedOp {
@@ -135,6 +136,10 @@ func (op *storyOp) add(f []string) error {
 func hashSub(field string) []byte { return append([]byte{object.SubHashField}, field...) }
 
 func (op *storyOp) Reads() object.ReadSet { return op.reads }
+
+func (*storyOp) Abandoned() bool  { return false }
+func (op *storyOp) Needs() Needs  { return Needs{Forward: op, Recovery: op} }
+func (*storyOp) Outcome() Outcome { return Outcome{} }
 
 func (op *storyOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	var replies []string

@@ -246,6 +246,9 @@ type trialOp struct {
 
 func (o *trialOp) Reads() object.ReadSet { return o.read }
 
+func (o *trialOp) Needs() Needs   { return Needs{Forward: o} }
+func (*trialOp) Outcome() Outcome { return Outcome{} }
+
 func (o *trialOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.reply = o.eval(in, v, m)
 }

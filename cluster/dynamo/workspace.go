@@ -78,7 +78,7 @@ func (p *Partition) Return(w *Workspace, r *Request) {
 	}
 	c.Memory = nil
 	w.memory.Release(local.MaxWorkspaceScratch)
-	if !OutcomeOf(r.Op).Detached {
+	if !r.Op.Outcome().Detached {
 		c.Shown, w.memory.Steps.Rows = w.memory.Steps.Rows, c.Shown
 	}
 }

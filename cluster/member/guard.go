@@ -49,8 +49,8 @@ type Guard struct {
 }
 
 var (
-	_ peer.Guard               = (*Guard)(nil)
-	_ dynamo.MemberCheckpoints = (*Guard)(nil)
+	_ peer.Guard         = (*Guard)(nil)
+	_ dynamo.Checkpoints = (*Guard)(nil)
 )
 
 // start loads the record of a node that begins to serve in an epoch. It fails if an earlier start has found the node rolled back.
@@ -113,7 +113,7 @@ func (g *Guard) Require(c rollback.Checkpoint, mark object.HLC) bool {
 	return g.detector.Require(c, mark)
 }
 
-// RequireOf implements dynamo.MemberCheckpoints. REQUIRES: the node is a member.
+// RequireOf implements dynamo.Checkpoints. REQUIRES: the node is a member.
 func (g *Guard) RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -122,7 +122,7 @@ func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool
 	return true, nil
 }
 
-// CommonLevel returns a level that every member has. It implements pubsub.Leveled.
+// CommonLevel returns a level that every member has.
 func (u *upgrade) CommonLevel() wire.FeatureLevel { return u.level() }
 
 // checkLevel raises the level to the lowest that the handshakes have shown, among the members and the nodes that wait for admission.

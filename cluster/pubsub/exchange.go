@@ -65,12 +65,6 @@ const (
 	Substitute
 )
 
-// Leveled is a Links that knows the releases of the members.
-type Leveled interface {
-	// CommonLevel returns a level that every member has. It never falls, and must not block.
-	CommonLevel() wire.FeatureLevel
-}
-
 // Links send messages to other nodes. Send never blocks; false: the message was not sent. Crowded reports whether the queue to a node is so
 // full that nothing should be added that may be left out.
 type Links interface {

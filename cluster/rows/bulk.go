@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/engine/object"
 )
 
-// Bundling is a Host whose batch can hold the rows of a fill as bundles: see object.Bundler.
+// Bundling is the part of a Host that lets its batch hold the rows of a fill as bundles: see object.Bundler.
 type Bundling interface {
 	// BeginBundles lets the host bundle the writes of element rows and journal entries, until end is called.
 	BeginBundles(f *object.Fill) (end func())
@@ -92,9 +92,7 @@ func (f *Filler) Put(w Write, buf []byte) ([]byte, error) {
 		k.Fill = nil
 		return key.Put(w, buf), nil
 	}
-	if b, ok := key.host.(Bundling); ok {
-		defer b.BeginBundles(f.fill)()
-	}
+	defer key.host.BeginBundles(f.fill)()
 	key.updateIndexes()
 	buf = key.unpack(buf)
 	view := k.Elements

@@ -2,7 +2,7 @@ package rows
 
 import "github.com/rondokv/rondo/engine/object"
 
-// Journal is a Host that records which rows change. Put calls it after the rows are in the batch, except on a standalone node. Changes of
+// Journal is the part of a Host that records which rows change. Put calls it after the rows are in the batch, except on a standalone node. Changes of
 // local fields are not reported. key is the row's engine key, and is valid during the call.
 type Journal interface {
 	// KeyChanged reports a key row. cleared says that its new tombstone may cover stored elements.
@@ -20,16 +20,15 @@ func stampsOf(r *object.KeyRow) keyStamps {
 
 // journalChanges reports the rows that Put has stored.
 func journalChanges(w Write, key Key) {
-	j, ok := key.host.(Journal)
 	k, s := key.state, w.Scratch
-	if !ok || key.host.Standalone() || !Changed(k) {
+	if key.host.Standalone() || !Changed(k) {
 		return
 	}
 	s.key = key.appendRowKey(s.key[:0])
 	if r := &k.Row; k.Dirty() && !r.IsZero() {
 		was := &s.loaded[w.Index].stamps
 		if *was != stampsOf(r) || len(r.Totals)+len(r.Seen) > 0 || r.Siblings != nil {
-			j.KeyChanged(s.key, k, r.HasElements && r.Tombstone != was.tombstone)
+			key.host.KeyChanged(s.key, k, r.HasElements && r.Tombstone != was.tombstone)
 		}
 	}
 	if len(k.Elements) > 0 {
@@ -39,9 +38,8 @@ func journalChanges(w Write, key Key) {
 
 // journalElements reports the changed elements of the view.
 func journalElements(w Write, key Key) {
-	j, ok := key.host.(Journal)
 	k, s := key.state, w.Scratch
-	if !ok || key.host.Standalone() {
+	if key.host.Standalone() {
 		return
 	}
 	s.key = key.appendRowKey(s.key[:0])
@@ -49,7 +47,7 @@ func journalElements(w Write, key Key) {
 	for i := range k.Elements {
 		if e := &k.Elements[i]; e.Dirty() && !e.Row.IsZero() {
 			s.key = append(s.key[:owner], e.Sub...)
-			j.ElementChanged(s.key, &e.Row)
+			key.host.ElementChanged(s.key, &e.Row)
 		}
 	}
 }

@@ -29,6 +29,8 @@ type Batch interface {
 type Host interface {
 	Reader
 	Batch
+	Bundling
+	Journal
 	// ScanBack is Scan in descending order.
 	ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
 	// Now returns the reading of the hybrid clock.

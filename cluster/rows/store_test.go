@@ -141,3 +141,7 @@ func (h *testHost) applyBatch() {
 	}
 	h.batch = nil
 }
+
+func (*testHost) BeginBundles(*object.Fill) func()          { return func() {} }
+func (*testHost) KeyChanged([]byte, *object.KeyState, bool) {}
+func (*testHost) ElementChanged([]byte, *object.ElementRow) {}

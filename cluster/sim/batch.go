@@ -36,12 +36,12 @@ func (n *node) batchOf(ops []dynamo.Op) (dynamo.Op, int) {
 	return b, b.Len()
 }
 
-// Needs implements dynamo.Operation.
+// Needs implements dynamo.Op.
 func (b *batchOp) Needs() dynamo.Needs {
 	return dynamo.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
 }
 
-// Outcome implements dynamo.Operation.
+// Outcome implements dynamo.Op.
 func (b *batchOp) Outcome() dynamo.Outcome { return dynamo.Outcome{Batch: true, Members: b.Len()} }
 
 // Eval implements dynamo.Op.

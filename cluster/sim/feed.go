@@ -7,9 +7,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/outbox/feed"
@@ -175,7 +173,7 @@ func (h feedHost) runAtOnce(requests []*dynamo.Request) {
 	for i, r := range requests {
 		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return w.partitionOf(k.slot) == w.partitionOf(r.Slot) })
 		calls[i] = t.newCall(t.stepRecord(key), dynamo.Request{
-			Op: &sinkOp{r.Op.(compoundOp)}, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
+			Op: &sinkOp{compoundOp: r.Op.(compoundOp)}, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
 		})
 		calls[i].machine.Start(t.Time())
 	}
@@ -197,18 +195,15 @@ type compoundOp interface {
 }
 
 // sinkOp adds the simulator's header to the body of a sink's operation.
-type sinkOp struct{ compoundOp }
+type sinkOp struct {
+	compoundOp
+	dynamo.NoRepeat // an append is a transaction
+}
 
 func (o *sinkOp) Needs() dynamo.Needs   { return dynamo.Needs{Forward: o, Compound: o, Recovery: o} }
 func (*sinkOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
 
-// An append is a transaction, so its recovery.Op needs neither a renewal nor a repeat.
-
-func (*sinkOp) Abandoned() bool                                     { return false }
-func (*sinkOp) WantsReceipt() bool                                  { return false }
-func (*sinkOp) Pops() bool                                          { return false }
-func (*sinkOp) Renewal(object.HLC) dynamo.ForwardedOp               { return nil }
-func (*sinkOp) Repeat(object.HLC, *receipt.Receipt) recovery.Repeat { return nil }
+func (*sinkOp) Abandoned() bool { return false }
 
 func (o *sinkOp) AppendBody(dst []byte) []byte {
 	return o.compoundOp.AppendBody(binary.AppendUvarint(dst, sinkID))
@@ -220,7 +215,7 @@ func (w *world) parseSinkOp(slot object.Slot, body []byte) (dynamo.ForwardedOp, 
 		w.fail("I66 forward", -1, "an operation of the feed: %v", err)
 		return nil, err
 	}
-	return &sinkOp{&parsedOp{Op: parsed, body: body}}, nil
+	return &sinkOp{compoundOp: &parsedOp{Op: parsed, body: body}}, nil
 }
 
 // parsedOp is a sink's operation at the node to which it was forwarded.
@@ -229,6 +224,8 @@ type parsedOp struct {
 	body, reply []byte
 }
 
+func (o *parsedOp) Needs() dynamo.Needs           { return dynamo.Needs{Forward: o} }
+func (*parsedOp) Outcome() dynamo.Outcome         { return dynamo.Outcome{} }
 func (o *parsedOp) IsCompound() bool              { return product.Compound(o.Op) }
 func (o *parsedOp) AppendBody(dst []byte) []byte  { return append(dst, o.body...) }
 func (o *parsedOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }

@@ -3,8 +3,6 @@ package sim
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/multislot/home"
-	"github.com/rondokv/rondo/cluster/internal/recovery"
-	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/span"
 	"github.com/rondokv/rondo/engine/object"
@@ -65,14 +63,13 @@ func (c *client) coordinate(n *node, rec *record) {
 	})
 }
 
-// recoveredHomeOp implements recovery.Op.
-type recoveredHomeOp struct{ *dynamo.HomeOp }
+// recoveredHomeOp implements dynamo.Recoverable.
+type recoveredHomeOp struct {
+	*dynamo.HomeOp
+	dynamo.NoRepeat
+}
 
-func (recoveredHomeOp) Abandoned() bool                                     { return false }
-func (recoveredHomeOp) WantsReceipt() bool                                  { return false }
-func (recoveredHomeOp) Pops() bool                                          { return false }
-func (recoveredHomeOp) Renewal(object.HLC) dynamo.ForwardedOp               { return nil }
-func (recoveredHomeOp) Repeat(object.HLC, *receipt.Receipt) recovery.Repeat { return nil }
+func (recoveredHomeOp) Abandoned() bool { return false }
 
 // sendHome is home.Coordinator.Send.
 func (t *task) sendHome(req *dynamo.Request, _ dynamo.Op) error {
@@ -80,7 +77,7 @@ func (t *task) sendHome(req *dynamo.Request, _ dynamo.Op) error {
 	c := t.newCall(t.stepRecord(t.rec.commands[0].key), *req)
 	recoverable := c.run()
 	if recoverable {
-		c.runRecovery(recoveredHomeOp{o})
+		c.runRecovery(recoveredHomeOp{HomeOp: o})
 	}
 	err := c.Err
 	counts[homeRecovered] += b2u(recoverable && err == nil && len(o.Reply) > 0)

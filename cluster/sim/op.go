@@ -29,7 +29,7 @@ type op struct {
 	reply   resp.Value // likewise
 }
 
-var _ dynamo.Operation = (*op)(nil)
+var _ dynamo.Op = (*op)(nil)
 
 // result is what one command of an operation came to.
 type result struct {
@@ -75,7 +75,7 @@ func (o *op) program() *product.Program {
 	return p
 }
 
-// Needs implements dynamo.Operation. As on a real node, a sweep cannot be forwarded: a Forward does not carry Request.Aside.
+// Needs implements dynamo.Op. As on a real node, a sweep cannot be forwarded: a Forward does not carry Request.Aside.
 func (o *op) Needs() dynamo.Needs {
 	needs := dynamo.Needs{Forward: o, Recovery: o, Compound: o, Events: o}
 	if o.rec.commands[0].verb.sweeps() {
@@ -90,7 +90,7 @@ func (o *op) Needs() dynamo.Needs {
 // IsCompound implements dynamo.Compounder.
 func (o *op) IsCompound() bool { return product.Compound(o.real) }
 
-// Outcome implements dynamo.Operation.
+// Outcome implements dynamo.Op.
 func (*op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
 
 // SlotOf implements home.Op.

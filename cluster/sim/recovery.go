@@ -18,7 +18,7 @@ const keepReceipts = 10 * time.Second
 //
 // I37: that result becomes the client's answer. So all other checks require that a write never shows if its recovery says
 // that it has stored nothing, and that a committed transaction shows with the reply of its receipt.
-func (c *call) runRecovery(op recovery.Op) {
+func (c *call) runRecovery(op dynamo.Recoverable) {
 	w, peers := c.node.w, recoveryPeers{c}
 	peers.trace("first try", nil, c.Err)
 	c.rec.decisions = c.machine.Recover(op, peers).Path
@@ -63,10 +63,10 @@ func (p recoveryPeers) trace(step string, answer []byte, err error) {
 // One of leavingClients clients leaves during the first try.
 const leavingClients = 16
 
-// Abandoned implements recovery.Op.
+// Abandoned implements dynamo.Recoverable.
 func (o *op) Abandoned() bool { return o.rec.id%leavingClients == 1 && !o.w.plan.onlyHiccups }
 
-// WantsReceipt implements recovery.Op.
+// WantsReceipt implements dynamo.Recoverable.
 func (o *op) WantsReceipt() bool {
 	if o.w.plan.isStrict(o.rec) {
 		return product.RecoveryOf(o.action(0).calls...) != product.NoRecovery
@@ -75,14 +75,14 @@ func (o *op) WantsReceipt() bool {
 	return o.w.plan.keys[c.key].receipts && len(o.rec.commands) == 1 && (c.verb == verbSet || c.verb == verbPop)
 }
 
-// Pops implements recovery.Op.
+// Pops implements dynamo.Recoverable.
 func (o *op) Pops() bool { return product.RecoveryOf(o.action(0).calls...) == product.ByRenewal }
 
-// Renewal implements recovery.Op.
+// Renewal implements dynamo.Recoverable.
 func (o *op) Renewal(after object.HLC) dynamo.ForwardedOp { return o.Repeat(after, nil) }
 
-// Repeat implements recovery.Op.
-func (o *op) Repeat(after object.HLC, first *receipt.Receipt) recovery.Repeat {
+// Repeat implements dynamo.Recoverable.
+func (o *op) Repeat(after object.HLC, first *receipt.Receipt) dynamo.Repeat {
 	o.rec.covered = true
 	c := &coverOp{op: o.w.newOp(o.rec), first: product.FirstRun{After: after}}
 	if first != nil {
@@ -114,22 +114,22 @@ func (o *coverOp) prepare() {
 	o.cover, o.body = product.NewRepeat(write, o.first), product.AppendRepeatBody(nil, &o.first, &calls[0])
 }
 
-// Needs implements dynamo.Operation.
+// Needs implements dynamo.Op.
 func (o *coverOp) Needs() dynamo.Needs { return dynamo.Needs{Forward: o, Recovery: o, Events: o} }
 
 // WantsReceipt implements dynamo.Recoverable.
 func (o *coverOp) WantsReceipt() bool { return !o.Pops() }
 
-// Cover implements recovery.ContendedRepeat.
+// Cover implements dynamo.Repeat.
 func (o *coverOp) Cover(limit object.HLC) {
 	o.first.Limit = limit
 	o.prepare()
 }
 
-// Confirm implements recovery.ContendedRepeat.
+// Confirm implements dynamo.Repeat.
 func (o *coverOp) Confirm() { o.TakeReply(o.firstReply) }
 
-// Excuse implements recovery.ContendedRepeat.
+// Excuse implements dynamo.Repeat.
 func (o *coverOp) Excuse() bool {
 	excuse, _ := product.Undecided(o.reply)
 	helps := excuse != 0 && excuse != o.first.Excuse
@@ -143,7 +143,7 @@ func (o *coverOp) AppendBody(dst []byte) []byte {
 	return append(o.rec.appendHeader(dst, o.first.After), o.body...)
 }
 
-// Decided implements recovery.Repeat.
+// Decided implements dynamo.Repeat.
 func (o *coverOp) Decided() bool { return o.results != nil }
 
 // Reads implements dynamo.Op.

@@ -42,7 +42,7 @@ func (g *guard) Require(c rollback.Checkpoint, mark object.HLC) bool {
 	return g.detector.Require(c, mark)
 }
 
-// RequireOf implements dynamo.MemberCheckpoints.
+// RequireOf implements dynamo.Checkpoints.
 func (g *guard) RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) bool {
 	g.detector.RequireOf(members, c, mark)
 	g.react()

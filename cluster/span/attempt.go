@@ -53,12 +53,12 @@ func (a *attempt) issue(above object.HLC, n int) (object.Stamp, error) {
 func (a *attempt) run() error {
 	a.Touched, a.Written = nil, nil
 	var likely []object.KeyRef
-	if g := dynamo.NeedsOf(a.Op).Guess; g != nil && a.Attempts == 1 { // a later attempt knows what the operation has touched
+	if g := a.Op.Needs().Guess; g != nil && a.Attempts == 1 { // a later attempt knows what the operation has touched
 		likely = g.Likely()
 	}
 	for {
 		counts, err := a.evaluate(likely)
-		if o := dynamo.OutcomeOf(a.Op); o.Batch && o.Members == 0 && err == nil {
+		if o := a.Op.Outcome(); o.Batch && o.Members == 0 && err == nil {
 			err = ErrDissolved
 		}
 		if err == nil && counts && a.Confirm != nil {

@@ -160,11 +160,10 @@ func (a *applier) drop(c Courier, f *finisher) (missed []preparedSlot) {
 
 // conclude is finisher.conclude for a transaction with an applier. calls are the ended calls of the finisher.
 func (a *applier) conclude(h Host, f *finisher, calls []*Call) {
-	c := h.(Courier)
-	missed := finisher{id: f.id, level: f.level, left: a.drop(c, f)}
+	missed := finisher{id: f.id, level: f.level, left: a.drop(h, f)}
 	forget := h.Run
 	if a.home && len(missed.left) == 0 {
-		forget = func([]*Call) { c.Drop(a.primary(f.home), wire.SlotDrop{Attempt: f.id, Slot: f.home}) }
+		forget = func([]*Call) { h.Drop(a.primary(f.home), wire.SlotDrop{Attempt: f.id, Slot: f.home}) }
 	}
 	f.left = append(f.left, missed.left...)
 	f.conclude(h, append(calls, missed.send(h)...), forget)

@@ -13,6 +13,8 @@ import (
 
 // Host is the node that a transaction runs on. No mutex is held when it is called.
 type Host interface {
+	Courier
+
 	// Run begins the calls in their partitions, and returns when all have ended. Post begins them and returns at once.
 	Run(calls []*Call)
 	Post(calls []*Call)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
@@ -20,6 +21,8 @@ import (
 // A call is its kind, "!" if it has Step.Last, and its slot. It is answered with "done", unless another verdict or an error follows it.
 // "= late" is the verdict "lost" after Span.Until, and "= enough" is "done" with StepReply.Enough. "= queued" is "done" after ten timeouts.
 type scriptedHost struct {
+	Courier // nil, since Ring turns multi-steps off
+
 	t     *testing.T
 	lines []string
 	steps []wire.Step // all so far
@@ -44,6 +47,8 @@ func newScriptedHost(t *testing.T, script string) *scriptedHost {
 	})
 	return h
 }
+
+func (*scriptedHost) Ring() *ring.Ring { return nil }
 
 func (h *scriptedHost) Run(calls []*Call)  { h.play("", calls) }
 func (h *scriptedHost) Post(calls []*Call) { h.play("post ", calls) }
@@ -158,6 +163,9 @@ func keysOf(names string) (keys []object.KeyRef) {
 
 func (op *testOp) Reads() object.ReadSet   { return object.ReadSet{Keys: op.keys, Open: true} }
 func (op *testOp) Likely() []object.KeyRef { return op.likely }
+
+func (op *testOp) Needs() dynamo.Needs  { return dynamo.Needs{Guess: op} }
+func (*testOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
 
 func (op *testOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	op.stamps = append(op.stamps, in.Stamp)

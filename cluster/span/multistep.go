@@ -20,7 +20,7 @@ import (
 //
 // A multi-step never waits for keys, merges or repairs. A slot whose step is declined or not answered continues with a Call.
 
-// Courier is a Host that carries multi-steps. With any other Host, all steps are Calls.
+// Courier is the part of a Host that carries multi-steps.
 type Courier interface {
 	// Ring returns the ring in force; nil turns multi-steps off.
 	Ring() *ring.Ring
@@ -71,9 +71,6 @@ type stepper struct {
 
 // newStepper returns nil if the transaction cannot use multi-steps.
 func newStepper(t *Transaction, id object.Stamp) *stepper {
-	if t.courier == nil {
-		return nil
-	}
 	r := t.courier.Ring()
 	if r == nil {
 		return nil

@@ -37,7 +37,7 @@ type Transaction struct {
 	Attempts         int
 	Rivals           map[object.Slot]wire.Home // see wire.StepReply.Rival
 
-	courier  Courier     // nil if the Host is none
+	courier  Courier
 	mostKeys int         // that an attempt has asked for
 	queued   dynamo.Time // how long its locks have waited for their turn, as far as that is known
 }
@@ -105,8 +105,8 @@ func (t *Transaction) Run(h Host) error {
 	failing := began // since when all attempts have failed for other reasons than a conflict
 	var age object.Stamp
 	var failures pauses
-	discoverer := dynamo.NeedsOf(t.Op).Discovery
-	t.courier, _ = h.(Courier)
+	discoverer := t.Op.Needs().Discovery
+	t.courier = h
 	for {
 		t.Attempts++
 		a := newAttempt(t, metered(h, t.Options), began, discoverer)

@@ -102,4 +102,5 @@ func (l *Locked) Close() error {
 // Left returns all rows, since none is ever lost.
 func (l *Locked) Left() object.Rows { return l }
 
-func (c lockedCommit) Harden() object.Commit { return c }
+func (c lockedCommit) Harden() object.Commit      { return c }
+func (c lockedCommit) HardenApart() object.Commit { return c }

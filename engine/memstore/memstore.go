@@ -127,6 +127,9 @@ func (c *commit) Wait() error { return c.s.settle(c.n) }
 // Harden returns c, since Wait always syncs.
 func (c *commit) Harden() object.Commit { return c }
 
+// HardenApart returns c too.
+func (c *commit) HardenApart() object.Commit { return c }
+
 // settle makes the first n batches durable.
 func (s *Store) settle(n uint64) error {
 	if s.gone {

@@ -41,6 +41,8 @@ type Commit interface {
 	// Harden returns the commit to wait for in place of this one, if the batch must be synced whatever the policy says. The commits of
 	// batches that are applied after the call wait for that sync too.
 	Harden() Commit
+	// HardenApart is Harden, except that the commits of later batches do not wait for the sync, and so do not stand for it.
+	HardenApart() Commit
 }
 
 // Snapshot is a store as it was at one instant. It may be used by any goroutine. Until Close it keeps the room of what was replaced or

@@ -145,3 +145,7 @@ func (p *partition) do(line string) resp.Value {
 	p.batch, p.clock = nil, p.clock+1
 	return a.reply
 }
+
+func (*partition) BeginBundles(*object.Fill) func()          { return func() {} }
+func (*partition) KeyChanged([]byte, *object.KeyState, bool) {}
+func (*partition) ElementChanged([]byte, *object.ElementRow) {}

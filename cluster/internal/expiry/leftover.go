@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/internal/inventory"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -105,7 +106,7 @@ func (l *Leftovers) purge(ctx context.Context, o *Options) (hurry bool) {
 			continue
 		}
 		op, w := rows.NewPurge(next.Type, key.Ref), o.NewWriter()
-		w.Start(key.Slot, op, quorum.Quorum)
+		w.Start(key.Slot, purgeOp{op}, quorum.Quorum)
 		w.Finish(func(_ int, failed error) { err = failed })
 		if err != nil { // the next pass tries again
 			l.Add(next)
@@ -237,3 +238,9 @@ func (s *LeftoverSearch) visit(partition int, entry, key []byte) error {
 	}
 	return err
 }
+
+// purgeOp runs a purge on this node.
+type purgeOp struct{ rows.Purge }
+
+func (purgeOp) Needs() dynamo.Needs     { return dynamo.Needs{} }
+func (purgeOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }

@@ -319,17 +319,21 @@ type Op struct {
 	order   object.WriteOrder // of the latest evaluation
 }
 
-// Eval implements dynamo.Operation.
+// Eval implements dynamo.Op.
 func (o *Op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.order = in.WriteOrder()
 	o.ExpiryOp.Eval(in, v, m)
 }
 
-// Needs implements dynamo.Operation.
-func (o *Op) Needs() dynamo.Needs { return dynamo.Needs{Stored: o, Events: o} }
+// Needs implements dynamo.Op.
+func (o *Op) Needs() dynamo.Needs {
+	needs := o.ExpiryOp.Needs()
+	needs.Stored, needs.Events = o, o
+	return needs
+}
 
-// Outcome implements dynamo.Operation.
-func (*Op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+// Author implements dynamo.Storer.
+func (*Op) Author() (author any, sole [][]byte) { return nil, nil }
 
 // Stored implements dynamo.Storer.
 func (o *Op) Stored() {

@@ -37,7 +37,7 @@ type Machine struct {
 func (m *Machine) Init(r *dynamo.Request, h Host, n *Node, now dynamo.Time) {
 	*m = Machine{req: r, host: h, node: n}
 	r.Finished, r.Err = false, nil
-	needs := dynamo.NeedsOf(r.Op)
+	needs := r.Op.Needs()
 	r.Bytes, r.Recovers = cmp.Or(r.Bytes, needs.Bytes), r.Deadline == 0 && needs.Recovery != nil
 	r.ReadLevel.Level, r.WriteLevel.Level = cmp.Or(r.ReadLevel.Level, quorum.Quorum), cmp.Or(r.WriteLevel.Level, quorum.Quorum)
 	if r.Deadline == 0 {
@@ -268,7 +268,7 @@ type Recovery struct {
 }
 
 // Recover gives the final result to an operation for which Finish has returned true.
-func (m *Machine) Recover(op recovery.Op, peers Peers) (done Recovery) {
+func (m *Machine) Recover(op dynamo.Recoverable, peers Peers) (done Recovery) {
 	r := m.req
 	steps := recovery.New(recovery.Call{Op: op, Slot: r.Slot, Atomic: r.Atomic, Deadline: r.Deadline, Epoch: m.epoch, Err: r.Err}, m.node.View)
 	for s := range steps.Steps {

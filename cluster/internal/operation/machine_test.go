@@ -71,9 +71,10 @@ func (*scriptedHost) Walk() error                 { return nil }
 func (*scriptedHost) NearCeiling() bool           { return false }
 func (*scriptedHost) Overloaded(dynamo.Time) bool { return false }
 
-type patientClient struct{ recovery.Op }
+type patientClient struct{ dynamo.Recoverable }
 
-func (patientClient) Abandoned() bool { return false }
+func (patientClient) Abandoned() bool     { return false }
+func (patientClient) Needs() dynamo.Needs { return dynamo.Needs{} }
 
 func (h *scriptedHost) node(busyUntil dynamo.Time) *Node {
 	view := recovery.View{Timeout: timeout, Time: func() dynamo.Time { return h.now }, Ring: func() *ring.Ring { return new(ring.Ring) }}
@@ -82,6 +83,7 @@ func (h *scriptedHost) node(busyUntil dynamo.Time) *Node {
 
 func (h *scriptedHost) run(busyUntil dynamo.Time) {
 	var m Machine
+	h.req.Op = patientClient{}
 	m.Init(&h.req, h, h.node(busyUntil), 0)
 	m.Start(0)
 	if recoverable := m.Finish(); recoverable {

@@ -24,6 +24,8 @@ func (d *blockedDisk) Misses() int64       { return d.misses }
 func (*blockedDisk) Fetch(key []byte) bool { return bytes.Contains(key, []byte("cold")) }
 func (*blockedDisk) WatchScan(scan func()) { scan() }
 
+func (*blockedDisk) WaitsForTier() bool { return false }
+
 func (d *blockedDisk) Warm(key []byte) bool {
 	if d.Fetch(key) {
 		<-d.open

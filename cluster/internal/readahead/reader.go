@@ -108,7 +108,7 @@ func (r *Reader) run(s *read, do func() error) error {
 		case <-timer.C:
 		}
 		s.mu.Lock()
-		stalled := s.bytes == s.seen && s.bytes >= fetched && r.warmer.waitsForTier() && !r.Refused() // fn may have read too
+		stalled := s.bytes == s.seen && s.bytes >= fetched && r.warmer.disk.WaitsForTier() && !r.Refused() // fn may have read too
 		if s.seen = s.bytes; stalled {
 			s.limit, r.refused = aheadFactor*s.bytes+aheadBytes, s
 		}

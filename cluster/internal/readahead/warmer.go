@@ -21,6 +21,8 @@ type Disk interface {
 	Warm(key []byte) (waited bool)
 	// WatchScan runs a scan, and counts it if it reads from the disk.
 	WatchScan(scan func())
+	// WaitsForTier reports whether any goroutine reads from a storage tier. If not, a slow read has another cause, such as a busy processor.
+	WaitsForTier() bool
 }
 
 const (
@@ -175,12 +177,6 @@ func (w *Warmer) IsCold(key []byte, running *sync.WaitGroup) bool {
 		running.Go(r.Wait)
 	}
 	return err != nil
-}
-
-// waitsForTier is false if a slow read must have another cause, such as a busy processor.
-func (w *Warmer) waitsForTier() bool {
-	d, ok := w.disk.(interface{ WaitsForTier() bool })
-	return ok && d.WaitsForTier()
 }
 
 // WaitForSpan returns when as many rows of a span are in memory as one step of a comparison reads. REQUIRES: Tiered.
@@ -349,7 +345,7 @@ func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
 			r.Add(slotOf(ref), ref, object.StringOf(0).Sub)
 		}
 	}
-	if script, ok := op.(dynamo.Guesser); ok {
+	if script := op.Needs().Guess; script != nil {
 		for _, ref := range script.Likely() {
 			r.Add(slotOf(ref), ref, nil)
 			r.addShortString(slotOf(ref), ref)

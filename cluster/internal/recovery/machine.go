@@ -5,7 +5,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/backoff"
@@ -13,45 +12,12 @@ import (
 
 // Call is a client's operation whose first try has failed.
 type Call struct {
-	Op       Op
+	Op       dynamo.Recoverable
 	Slot     object.Slot
 	Atomic   bool
 	Deadline dynamo.Time // of the first try
 	Epoch    ring.Epoch  // of the node's ring before the first try
 	Err      error
-}
-
-// Op is a client's operation. No method may block.
-type Op interface {
-	dynamo.ForwardedOp
-	// Abandoned reports whether the client has gone.
-	Abandoned() bool
-	// WantsReceipt reports whether the operation is an overwrite or a pop.
-	WantsReceipt() bool
-	// Pops reports whether it is a pop.
-	Pops() bool
-	// Renewal returns the write that saves the elements which a pop may have removed on a dead node. The pop has no stamp up to after.
-	Renewal(after object.HLC) dynamo.ForwardedOp
-	// Repeat returns the second run of an overwrite. first is the receipt of the first run, or nil.
-	Repeat(after object.HLC, first *receipt.Receipt) Repeat
-}
-
-// Repeat is the second run of an overwrite. It does nothing if another write has come in between.
-type Repeat interface {
-	dynamo.ForwardedOp
-	// Decided reports whether its reply is that of the overwrite.
-	Decided() bool
-}
-
-// ContendedRepeat is a Repeat that can be decided although another write has come in between.
-type ContendedRepeat interface {
-	Repeat
-	// Cover says that no earlier run has a stamp above limit. It comes before the first try.
-	Cover(limit object.HLC)
-	// Confirm decides an undecided repeat with the reply of the receipt.
-	Confirm()
-	// Excuse lets the next try pass over the writes that have left the latest try undecided. It returns false if that cannot help.
-	Excuse() bool
 }
 
 // View is what the node knows at present. Its functions only read, and do not block.

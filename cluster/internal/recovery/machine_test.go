@@ -329,7 +329,7 @@ func (o *fakeOp) Excuse() bool {
 	return true
 }
 
-func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) Repeat {
+func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) dynamo.Repeat {
 	if first == nil {
 		return &fakeOp{name: "repeat", reply: "second", planned: "second"}
 	}

@@ -91,30 +91,27 @@ func (o *overwrite) trace(timeout *dynamo.TimeoutError, ran dynamo.ForwardedOp) 
 }
 
 // repeat runs a repeat until it is decided, or nothing can decide it. The error is that of its latest try.
-func (o *overwrite) repeat(second Repeat) error {
-	contended, ok := second.(ContendedRepeat)
-	if ok {
-		contended.Cover(o.limit)
-	}
+func (o *overwrite) repeat(second dynamo.Repeat) error {
+	second.Cover(o.limit)
 	for {
 		err := o.try(second, o.end)
-		if err != nil || second.Decided() || !ok {
+		if err != nil || second.Decided() {
 			return err
 		}
 		if o.found && o.first.Committed() {
 			o.note(OverwriteAcked)
-			contended.Confirm()
+			second.Confirm()
 			return nil
 		}
 		// The replicas are asked after the repeat. So their answers cover all that the repeat has seen.
 		if o.first != nil {
 			if o.acknowledged() {
 				o.note(OverwriteAcked)
-				contended.Confirm()
+				second.Confirm()
 			}
 			return nil
 		}
-		again := o.unseen() && contended.Excuse() && o.view.Time() < o.end
+		again := o.unseen() && second.Excuse() && o.view.Time() < o.end
 		if !again {
 			return nil
 		}

@@ -98,3 +98,7 @@ func final(err error) error {
 	}
 	return export.FinalError{Err: err}
 }
+
+func (*read) Needs() cluster.Needs { return cluster.Needs{} }
+
+func (*read) Outcome() cluster.Outcome { return cluster.Outcome{} }

@@ -215,3 +215,7 @@ func (h *host) apply() error {
 	h.batch = h.batch[:0]
 	return err
 }
+
+func (*host) BeginBundles(*object.Fill) func()          { return func() {} }
+func (*host) KeyChanged([]byte, *object.KeyState, bool) {}
+func (*host) ElementChanged([]byte, *object.ElementRow) {}

@@ -55,7 +55,7 @@ func (r Reader) Read(level quorum.Level, keys int) (results []error) {
 // exists is EXISTS of one key, without a reply.
 type exists struct{ keys []object.KeyRef }
 
-var _ dynamo.Operation = (*exists)(nil)
+var _ dynamo.Op = (*exists)(nil)
 
 func (e *exists) Reads() object.ReadSet                            { return object.ReadSet{Keys: e.keys} }
 func (e *exists) Needs() dynamo.Needs                              { return dynamo.Needs{Forward: e} }

@@ -20,7 +20,7 @@ func isStackExchange(library string) bool { return strings.HasPrefix(library, "S
 // promoteNotice is the time for a client's old master to give up its role. With two masters, the client would use both in turn.
 const promoteNotice = 3 * updateEvery
 
-var _ server.StandbyListener = (*DataPort)(nil)
+var _ server.TrackedListener = (*DataPort)(nil)
 
 // shownRoles are the roles that a data port has shown to the connections that need standbys.
 type shownRoles struct {
@@ -33,7 +33,7 @@ type shownRole struct {
 	outdated time.Time // since when; zero while the role is right
 }
 
-// MasterOf implements server.StandbyListener.
+// MasterOf implements server.TrackedListener.
 func (p *DataPort) MasterOf(c *conn.Conn, library string, probes bool) string {
 	if !probes && !isStackExchange(library) {
 		return ""

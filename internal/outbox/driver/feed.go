@@ -7,7 +7,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
 	"github.com/rondokv/rondo/internal/outbox/feed"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -98,7 +97,7 @@ func (h feedHost) Run(requests []*dynamo.Request) {
 func callOf(ctx context.Context, r *dynamo.Request, now dynamo.Time) *cluster.Call {
 	op, deadline := r.Op, now+dynamo.Time(patience)
 	if r.Write {
-		op = &feedAppend{ForwardedOp: dynamo.NeedsOf(r.Op).Forward, ctx: ctx}
+		op = &feedAppend{ForwardedOp: r.Op.Needs().Forward, ctx: ctx}
 		deadline = 0 // a call with its own deadline is not recovered
 	}
 	return &cluster.Call{Request: dynamo.Request{
@@ -113,23 +112,17 @@ func (h feedHost) Pause(reason error) bool {
 	return sleep.For(h.ctx, retryPause/4) == nil
 }
 
-// feedAppend makes a cluster.ClientOp of an append. It is a transaction, so it needs neither a renewal nor a repeat.
+// feedAppend makes a dynamo.Recoverable of an append. It is a transaction, so it needs neither a renewal nor a repeat.
 type feedAppend struct {
 	cluster.ForwardedOp
+	dynamo.NoRepeat
 	ctx context.Context
 }
 
-var _ cluster.ClientOp = (*feedAppend)(nil)
-
 func (a *feedAppend) Needs() cluster.Needs {
-	needs := dynamo.NeedsOf(a.ForwardedOp)
+	needs := a.ForwardedOp.Needs()
 	needs.Recovery = a
 	return needs
 }
 
-func (*feedAppend) Outcome() cluster.Outcome                           { return cluster.Outcome{} }
-func (a *feedAppend) Abandoned() bool                                  { return a.ctx.Err() != nil }
-func (*feedAppend) WantsReceipt() bool                                 { return false }
-func (*feedAppend) Pops() bool                                         { return false }
-func (*feedAppend) Renewal(object.HLC) cluster.ForwardedOp             { return nil }
-func (*feedAppend) Repeat(object.HLC, *cluster.Receipt) cluster.Repeat { return nil }
+func (a *feedAppend) Abandoned() bool { return a.ctx.Err() != nil }

@@ -204,7 +204,7 @@ func (s Sink) read(subjects []subject, level quorum.Level) (failed []subject) {
 	return failed
 }
 
-// operation is the dynamo.Operation of a command without a client.
+// operation is the dynamo.Op of a command without a client.
 type operation struct {
 	op interface {
 		command.Op

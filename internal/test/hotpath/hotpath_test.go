@@ -22,7 +22,7 @@ type op struct {
 
 func (o op) Eval(in *object.Input, v *object.View, m *object.Mutation) { o.Op.Eval(in, v, m) }
 
-// op is a cluster.Operation, like the operations of the server.
+// op is a cluster.Op, like the operations of the server.
 func (op) Needs() cluster.Needs     { return cluster.Needs{} }
 func (op) Outcome() cluster.Outcome { return cluster.Outcome{} }
 

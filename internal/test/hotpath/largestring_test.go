@@ -33,6 +33,9 @@ type textOp struct {
 	text string
 }
 
+func (*textOp) Needs() cluster.Needs     { return cluster.Needs{} }
+func (*textOp) Outcome() cluster.Outcome { return cluster.Outcome{} }
+
 func (o *textOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.text = o.Op.Eval(in, v, m).Str
 }

@@ -96,14 +96,13 @@ func (x *Executor) admit(t *Step, op command.Op, slot object.Slot, d decision) e
 		p.admitted = true
 		return nil
 	}
-	if o := &x.shared.opt; o.Remote != nil {
-		level := levelOf(d.levels, t.write)
-		if level.Level.Local() && (d.Path == route.Register || d.Path == route.TwoPhase) {
-			level.Level = cluster.LevelQuorum // a transaction needs a majority of all replicas
-		}
-		if p.gate = o.Gate; o.Remote(slot, level) {
-			p.gate = o.RemoteGate
-		}
+	o, level := &x.shared.opt, levelOf(d.levels, t.write)
+	if level.Level.Local() && (d.Path == route.Register || d.Path == route.TwoPhase) {
+		level.Level = cluster.LevelQuorum // a transaction needs a majority of all replicas
+	}
+	p.gate = o.Gate
+	if o.Node.Remote(slot, level) {
+		p.gate = o.RemoteGate
 	}
 	cost := costOf(t, op)
 	cost.Places = max(cost.Places, min(p.batch, maxPending))

@@ -62,9 +62,10 @@ func TestPipelineWaitsForAStall(t *testing.T) {
 		x, began := newExecutor(new(fakeNode)), time.Now()
 		now := func() time.Duration { return time.Since(began) }
 		x.Topology, x.pass.client = newPair(t, [][]object.NodeID{{1, 2}}), fakeClient{began.Add(time.Hour)}
-		x.pass.gate = admission.New(admission.Options{
+		x.shared.opt.Gate = admission.New(admission.Options{
 			Timeout: time.Second, MaxBytes: 1 << 30, Now: now, Stalled: func(slot object.Slot) bool { return slot == 2 && now() < time.Second },
 		})
+		x.pass.gate = x.shared.opt.Gate
 		for slot := range object.Slot(3) {
 			x.pass.nextCommand()
 			x.start(&Step{write: true, Invocation: Invocation{Args: [][]byte{make([]byte, 64<<10)}}}, okOp{}, Location{Slot: slot})
@@ -105,7 +106,7 @@ func TestEndOfAWait(t *testing.T) {
 			n := &crowdedNode{until: began.Add(c.queue)}
 			gate := admission.New(admission.Options{Timeout: time.Second, MaxBytes: 2, Now: func() time.Duration { return time.Since(began) }})
 			x := newExecutor(n)
-			x.Topology, x.pass.client, x.pass.gate = pair, fakeClient{began.Add(cmp.Or(c.closes, time.Hour))}, gate
+			x.Topology, x.pass.client, x.shared.opt.Gate = pair, fakeClient{began.Add(cmp.Or(c.closes, time.Hour))}, gate
 			x.Silent = c.silent
 			var others [2]admission.Ticket
 			for i := range others {

@@ -49,12 +49,12 @@ var batchEvaluations sync.Pool
 // batchOp is the operation that Batch returns. The node handles the needs of each member separately.
 type batchOp struct{ *command.Batch }
 
-var _ cluster.Operation = batchOp{}
+var _ cluster.Op = batchOp{}
 
-// Needs implements cluster.Operation.
+// Needs implements cluster.Op.
 func (b batchOp) Needs() cluster.Needs {
 	return cluster.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
 }
 
-// Outcome implements cluster.Operation.
+// Outcome implements cluster.Op.
 func (b batchOp) Outcome() cluster.Outcome { return cluster.Outcome{Batch: true, Members: b.Len()} }

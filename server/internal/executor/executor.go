@@ -28,6 +28,9 @@ type Node interface {
 	Finish(calls []*cluster.Call)
 	Present() object.HLC
 	Time() cluster.Time
+	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
+	Remote(object.Slot, cluster.Level) bool
+	blockedClients
 }
 
 // Settings are the settings of execution that can change at run time.
@@ -48,9 +51,8 @@ type Options struct {
 	Tracker *tracking.Tracker
 	// Gate admits the steps of a cluster's node.
 	Gate *admission.Gate
-	// RemoteGate admits the steps for which Remote is true, so that they take no places from other steps. Remote may be nil.
+	// RemoteGate admits the steps for which Node.Remote is true, so that they take no places from other steps.
 	RemoteGate *admission.Gate
-	Remote     func(object.Slot, cluster.Level) bool
 	// Expirer may be nil.
 	Expirer Expirer
 	// HasRoom reports whether there is memory for the replies of a split read; nil: always.
@@ -71,8 +73,7 @@ type Shared struct {
 	opt      Options
 	slotOf   func(object.KeyRef) object.Slot // opt.Layout.Slot, bound once
 	settings atomic.Pointer[Settings]
-	buffers  sync.Pool      // in which groups are evaluated
-	blocked  blockedClients // opt.Node; nil if it is none
+	buffers  sync.Pool // in which groups are evaluated
 	watches  watchTable
 	mixer    mixer
 }
@@ -80,9 +81,8 @@ type Shared struct {
 // NewShared returns a Shared with zero Settings.
 func NewShared(o Options) *Shared {
 	s := &Shared{opt: o, slotOf: o.Layout.Slot}
-	s.blocked, _ = o.Node.(blockedClients)
 	s.watches.seed = maphash.MakeSeed()
-	s.mixer.init(&o)
+	s.mixer.seed = maphash.MakeSeed()
 	s.Configure(Settings{})
 	return s
 }

@@ -16,14 +16,17 @@ import (
 
 // fakeNode evaluates each call on no keys, and counts the calls of Finish.
 type fakeNode struct {
+	Node     // nil
 	finishes int
 	m        object.Mutation
 }
 
-func (n *fakeNode) Start(c *cluster.Call)  { c.Op.Eval(new(object.Input), nil, &n.m) }
-func (n *fakeNode) Finish([]*cluster.Call) { n.finishes++ }
-func (*fakeNode) Present() object.HLC      { return 1 }
-func (*fakeNode) Time() cluster.Time       { return 1 }
+func (n *fakeNode) Start(c *cluster.Call)                { c.Op.Eval(new(object.Input), nil, &n.m) }
+func (n *fakeNode) Finish([]*cluster.Call)               { n.finishes++ }
+func (*fakeNode) AnyAwaited() bool                       { return false }
+func (*fakeNode) Remote(object.Slot, cluster.Level) bool { return false }
+func (*fakeNode) Present() object.HLC                    { return 1 }
+func (*fakeNode) Time() cluster.Time                     { return 1 }
 
 type okOp struct{}
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/outbox"
@@ -37,7 +38,7 @@ func (r *Receiver) Parse(slot object.Slot, body []byte) (cluster.ForwardedOp, er
 	return &forwardedOp{op: op, body: body, receiver: r}, nil
 }
 
-func (r *Receiver) parseSpanning(body []byte) (cluster.SpanningOp, error) {
+func (r *Receiver) parseSpanning(body []byte) (cluster.ForwardedOp, error) {
 	op, err := command.ParseSpanning(r.Table, body)
 	if err != nil {
 		return nil, err
@@ -62,14 +63,17 @@ type forwardedOp struct {
 	copies  *effects
 }
 
-var _ cluster.Operation = (*forwardedOp)(nil)
+var _ cluster.Op = (*forwardedOp)(nil)
 
-// Needs implements cluster.Operation.
+// Needs implements cluster.Op.
 func (o *forwardedOp) Needs() cluster.Needs {
-	needs := cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o, Events: o}
+	needs := cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o, Events: o, Guess: o, Rehearsal: o}
 	needs.Notifies = o.receiver.Events.Classes()&^(command.EventExpired|command.EventEvicted) != 0
-	if o.batched.Spans && ProgramOf(o.op) != nil {
-		needs.Guess, needs.Discovery = ProgramOf(o.op), ProgramOf(o.op)
+	if o.batched.Spans {
+		needs.Spanning = o
+		if p := ProgramOf(o.op); p != nil {
+			needs.Discovery = p
+		}
 	}
 	return needs
 }
@@ -77,16 +81,16 @@ func (o *forwardedOp) Needs() cluster.Needs {
 // Likely implements dynamo.Guesser, so that the declared keys of a script are read from the disk before the lock.
 func (o *forwardedOp) Likely() []object.KeyRef { return command.LikelyOf(o.op) }
 
-// SlotOf implements cluster.SpanningOp.
+// SlotOf implements dynamo.SpanningOp.
 func (o *forwardedOp) SlotOf(key object.KeyRef) object.Slot { return o.receiver.Layout.Slot(key) }
 
 // IsCompound implements dynamo.Compounder.
 func (o *forwardedOp) IsCompound() bool { return command.Compound(o.op) }
 
-// Reads implements cluster.Operation.
+// Reads implements cluster.Op.
 func (o *forwardedOp) Reads() object.ReadSet { return o.op.Reads() }
 
-// Eval implements cluster.Operation. After a panic it changes nothing, and replies with ErrInternal.
+// Eval implements cluster.Op. After a panic it changes nothing, and replies with ErrInternal.
 func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -118,7 +122,7 @@ func (o *forwardedOp) panicked(cause any) {
 	}
 }
 
-// Outcome implements cluster.Operation.
+// Outcome implements cluster.Op.
 func (o *forwardedOp) Outcome() cluster.Outcome { return cluster.Outcome{Left: command.Left(o.op)} }
 
 // AppendBody implements cluster.ForwardedOp.
@@ -178,6 +182,9 @@ func (o *forwardedOp) Stored() {
 	}
 }
 
+// Author implements dynamo.Storer. The client is on another node.
+func (*forwardedOp) Author() (author any, sole [][]byte) { return nil, nil }
+
 // AddEvents implements cluster.Needs.Events.
 func (o *forwardedOp) AddEvents(to *outbox.Events) { command.AddEvents(to, o.op) }
 
@@ -199,18 +206,18 @@ func (o *forwardedOp) Conclude() {
 	}
 }
 
-// Unfinished implements cluster.LongOp.
+// Unfinished implements dynamo.LongOp.
 func (o *forwardedOp) Unfinished() bool { return longOf(o.op) != nil }
 
-// Finish implements cluster.LongOp. It reads the whole reply into memory, since the reply travels in one message.
-func (o *forwardedOp) Finish(from cluster.ElementSource) (err error) {
+// Finish implements dynamo.LongOp. It reads the whole reply into memory, since the reply travels in one message.
+func (o *forwardedOp) Finish(from dynamo.ElementSource) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			o.panicked(cause)
 		}
 	}()
 	l := longOf(o.op)
-	o.reply, err = wholeReply(from.Elements(l.Key, l.Kind, l.Clear, l.At), l)
+	o.reply, err = wholeReply(from(l.Key, l.Kind, l.Clear, l.At), l)
 	return err
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/span"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/route/order"
 	"github.com/rondokv/rondo/resp"
@@ -157,40 +156,26 @@ func (s *mixedStage) look(see func(*unlockedRead, *object.Input, *object.View)) 
 	if len(s.reads) == 0 {
 		return
 	}
-	s.tx.x.shared.mixer.node.Survey(s.survey, func(key int, in *object.Input, v *object.View) {
+	s.tx.x.shared.opt.Node.Survey(s.survey, func(key int, in *object.Input, v *object.View) {
 		if s.reads[key].elements || !v.Keys[0].Row.HasElements {
 			see(&s.reads[key], in, v)
 		}
 	})
 }
 
-// Surveyor is a Node that takes surveys. See cluster.Node for the contract.
-type Surveyor interface {
-	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
-	AllHave(wire.FeatureLevel) bool
-}
-
-var _ Surveyor = (*cluster.Node)(nil)
-
 // mixer admits commands to the mixed stages of a server. Any goroutine may use it.
 type mixer struct {
-	node Surveyor // nil: the server has no mixed stages
 	seed maphash.Seed
 
 	mu      sync.Mutex
 	backoff order.Backoff
 }
 
-func (m *mixer) init(o *Options) {
-	m.seed = maphash.MakeSeed()
-	m.node, _ = o.Node.(Surveyor)
-}
-
 // keyOf returns order.Step.Key for a request in one slot. If two keys have the same hash, a read only takes a needless lock.
 func (m *mixer) keyOf(x *Executor, r *request) uint64 {
 	quorum := cluster.Level{Level: cluster.LevelQuorum}
 	switch {
-	case m.node == nil || r.program != nil || x.Topology.Disputed != 0:
+	case r.program != nil || x.Topology.Disputed != 0:
 		return 0
 	case r.decision.levels != consistency.Levels{Read: quorum, Write: quorum} || x.Topology.Place(r.at.Slot).Replicas%2 == 0:
 		return 0 // a minority could be sure to have the acknowledged writes, and its readers wait for no prepared entry
@@ -217,7 +202,7 @@ func (m *mixer) surveyable(r *request) bool {
 	case "get", "strlen", "exists", "type", "ttl", "pttl":
 		return true
 	case "hget", "hmget", "hexists", "hstrlen", "hgetall", "sismember", "smismember", "smembers", "zscore", "zmscore":
-		return len(r.op.Reads().Elements) <= maxSurveyedElements && m.node.AllHave(wire.FeatureLevel8) // older replicas send elements of any size
+		return len(r.op.Reads().Elements) <= maxSurveyedElements
 	}
 	return false
 }

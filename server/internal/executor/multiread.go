@@ -69,6 +69,10 @@ type agreedPart Part
 
 func (p *agreedPart) Reads() object.ReadSet { return p.op.Reads() }
 
+func (*agreedPart) Needs() cluster.Needs { return cluster.Needs{} }
+
+func (*agreedPart) Outcome() cluster.Outcome { return cluster.Outcome{} }
+
 func (p *agreedPart) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	p.Reply = p.op.Eval(in, v, m)
 }

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
 
-var _ cluster.ClientOp = (*Step)(nil)
+var _ dynamo.Recoverable = (*Step)(nil)
 
 // hasPop reports whether any command of the step is a pop. The commands of its scripts do not count.
 func (t *Step) hasPop() bool {
@@ -37,7 +38,7 @@ func (t *Step) recovery() command.Recovery {
 	return command.NoRecovery
 }
 
-// WantsReceipt implements cluster.ClientOp. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
+// WantsReceipt implements dynamo.Recoverable. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
 func (t *Step) WantsReceipt() bool {
 	if _, repeats := t.body.(*repeatBody); repeats {
 		return true
@@ -52,20 +53,20 @@ func (t *Step) WantsReceipt() bool {
 	}
 }
 
-// Abandoned implements cluster.ClientOp.
+// Abandoned implements dynamo.Recoverable.
 func (t *Step) Abandoned() bool { return t.client != nil && t.client.PeerClosed() }
 
-// Pops implements cluster.ClientOp.
+// Pops implements dynamo.Recoverable.
 func (t *Step) Pops() bool { return t.recovery() == command.ByRenewal }
 
-// Renewal implements cluster.ClientOp.
+// Renewal implements dynamo.Recoverable.
 func (t *Step) Renewal(after object.HLC) cluster.ForwardedOp {
 	op := command.NewRenewal(t.op, after)
 	return &Step{op: op, body: op, events: t.events}
 }
 
-// Repeat implements cluster.ClientOp.
-func (t *Step) Repeat(after object.HLC, first *cluster.Receipt) cluster.Repeat {
+// Repeat implements dynamo.Recoverable.
+func (t *Step) Repeat(after object.HLC, first *cluster.Receipt) dynamo.Repeat {
 	b := &repeatBody{first: command.FirstRun{After: after, Reply: resp.Nil()}, write: t}
 	if first != nil {
 		e, reply, _ := cutCopies(first.Reply) // after an error, the reply is empty and gives ErrBadReply
@@ -93,20 +94,20 @@ type repeatStep struct {
 	repeat *repeatBody
 }
 
-var _ cluster.ContendedRepeat = repeatStep{}
+var _ dynamo.Repeat = repeatStep{}
 
 func (r repeatStep) prepare() { r.op = command.NewRepeat(r.repeat.write.op, r.repeat.first) }
 
-// Cover implements cluster.ContendedRepeat.
+// Cover implements dynamo.Repeat.
 func (r repeatStep) Cover(limit object.HLC) {
 	r.repeat.first.Limit = limit
 	r.prepare()
 }
 
-// Confirm implements cluster.ContendedRepeat.
+// Confirm implements dynamo.Repeat.
 func (r repeatStep) Confirm() { r.Reply = r.repeat.first.Reply }
 
-// Excuse implements cluster.ContendedRepeat.
+// Excuse implements dynamo.Repeat.
 func (r repeatStep) Excuse() bool {
 	excuse, _ := command.Undecided(r.Reply)
 	helps := excuse != 0 && excuse != r.repeat.first.Excuse
@@ -120,7 +121,7 @@ func (r repeatStep) AppendReply(dst []byte) []byte {
 	return r.Step.AppendReply(r.effects.appendCopies(dst))
 }
 
-// Decided implements cluster.Repeat.
+// Decided implements dynamo.Repeat.
 func (r repeatStep) Decided() bool {
 	_, undecided := command.Undecided(r.Reply)
 	return !undecided

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/server/internal/tracking"
 )
 
-// Step is one operation of a client, and its reply. It is the cluster.Operation that the node runs. Set Invocation, pass the step to an
+// Step is one operation of a client, and its reply. It is the cluster.Op that the node runs. Set Invocation, pass the step to an
 // Executor, and read the results after Settle. Reset prepares it for the next operation.
 type Step struct {
 	call  cluster.Call
@@ -165,11 +165,12 @@ func (t *Step) kind() int {
 
 // The node calls the methods below.
 
-var _ cluster.Operation = (*Step)(nil)
+var _ cluster.Op = (*Step)(nil)
 
-// Needs implements cluster.Operation.
+// Needs implements cluster.Op.
 func (t *Step) Needs() cluster.Needs {
-	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t, Events: t, Order: &t.batched.Order}
+	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t, Events: t, Rehearsal: t}
+	needs.Order = &t.batched.Order
 	if needs.Bytes == 0 { // the call is not filled yet
 		needs.Bytes = t.argumentBytes()
 	}
@@ -179,10 +180,10 @@ func (t *Step) Needs() cluster.Needs {
 	return needs
 }
 
-// Reads implements cluster.Operation.
+// Reads implements cluster.Op.
 func (t *Step) Reads() object.ReadSet { return t.op.Reads() }
 
-// Eval implements cluster.Operation. After a panic it changes nothing, and replies with ErrInternal.
+// Eval implements cluster.Op. After a panic it changes nothing, and replies with ErrInternal.
 func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -216,7 +217,7 @@ func rehearse(op command.Op, in *object.Input, v *object.View, m *object.Mutatio
 	op.Eval(in, v, m)
 }
 
-// Outcome implements cluster.Operation. A script is never detached, since it may publish the values that it has read.
+// Outcome implements cluster.Op. A script is never detached, since it may publish the values that it has read.
 func (t *Step) Outcome() cluster.Outcome {
 	if ProgramOf(t.op) != nil {
 		return cluster.Outcome{Left: command.Left(t.op)}
@@ -242,8 +243,5 @@ func (t *Step) Stored() {
 // AddEvents implements cluster.Needs.Events.
 func (t *Step) AddEvents(to *outbox.Events) { command.AddEvents(to, t.op) }
 
-// SoleKeys implements cluster.SoleWriter.
-func (t *Step) SoleKeys() [][]byte { return t.soleKeys }
-
-// NoLoopClient implements tracking.Writer.
-func (t *Step) NoLoopClient() *tracking.Client { return t.noLoop }
+// Author implements dynamo.Storer. The author is the *tracking.Client that has chosen NOLOOP, or nil.
+func (t *Step) Author() (author any, sole [][]byte) { return t.noLoop, t.soleKeys }

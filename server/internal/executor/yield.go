@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// blockedClients is a Node that knows which keys clients wait for. See cluster.Node for the contract of each method.
+// blockedClients is the part of a Node that knows which keys clients wait for. See cluster.Node for the contract of each method.
 type blockedClients interface {
 	AnyAwaited() bool
 	AnyTurn() bool
@@ -20,22 +20,20 @@ type blockedClients interface {
 	Yield(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot)
 }
 
-var _ blockedClients = (*cluster.Node)(nil)
-
 // awaited reports whether a client of any node may be waiting to take from a key.
 func (s *Shared) awaited(key object.KeyRef) bool {
-	return s.blocked.Awaited(key.Name) || s.blocked.AwaitedUnnamed(s.slotOf(key))
+	return s.opt.Node.Awaited(key.Name) || s.opt.Node.AwaitedUnnamed(s.slotOf(key))
 }
 
 // yieldsToWaiters reports whether the executor's pops may have to call yield. A standalone node makes calls wait by itself.
 func (x *Executor) yieldsToWaiters() bool {
-	b := x.shared.blocked
-	return b != nil && !x.InTurn && b.AnyAwaited() && !x.Topology.Standalone()
+	b := x.shared.opt.Node
+	return !x.InTurn && b.AnyAwaited() && !x.Topology.Standalone()
 }
 
 // yield lets the blocked clients of a pop's keys go first, after the earlier commands have taken effect. It ignores other commands.
 func (x *Executor) yield(c command.Invocation, op command.Op) {
-	b, taken := x.shared.blocked, command.TakenBy(&c, op)
+	b, taken := x.shared.opt.Node, command.TakenBy(&c, op)
 	keys := slices.DeleteFunc(slices.Clone(taken.Keys), func(k object.KeyRef) bool { return !x.shared.awaited(k) })
 	if len(keys) > 0 {
 		x.Settle()
@@ -62,8 +60,8 @@ func (u *unit) yield(x *Executor) {
 // waitersComeBetween reports whether blocked clients must be served between the writes of a group and the next write. In a cluster that
 // costs round trips, so only a pop that follows another kind of write ends the group.
 func (g *Group) waitersComeBetween(next *command.Invocation, op command.Op) bool {
-	b, n := g.x.shared.blocked, len(g.ops)
-	if n == 0 || b == nil || !b.AnyAwaited() {
+	b, n := g.x.shared.opt.Node, len(g.ops)
+	if n == 0 || !b.AnyAwaited() {
 		return false
 	}
 	if g.x.Topology.Standalone() {
@@ -79,15 +77,15 @@ func (x *Executor) ServeWaiters() {
 		return
 	}
 	if !x.InTurn { // two blocked moves could wait for each other
-		x.shared.blocked.AwaitServed(x.pushes)
+		x.shared.opt.Node.AwaitServed(x.pushes)
 	}
 	x.pushes = nil
 }
 
 // notePushes records the awaited keys to which finished calls may have added elements.
 func (x *Executor) notePushes(calls []*cluster.Call) {
-	b := x.shared.blocked
-	if b == nil || x.InTurn || !b.AnyAwaited() || x.Topology.Standalone() && !b.AnyTurn() {
+	b := x.shared.opt.Node
+	if x.InTurn || !b.AnyAwaited() || x.Topology.Standalone() && !b.AnyTurn() {
 		return
 	}
 	for _, c := range calls {

@@ -79,10 +79,6 @@ func (s faultyLinks) Linked(to object.NodeID) bool {
 	return s.cluster.Muted[to-1].Load() || s.Links.Linked(to)
 }
 
-func (s faultyLinks) CommonLevel() peerwire.FeatureLevel {
-	return peerwire.OwnFeatureLevel
-}
-
 func (s faultyLinks) Crowded(to object.NodeID) bool {
 	return to == 0 || s.cluster.QueueFull[to-1].Load()
 }

@@ -45,7 +45,7 @@ func (s *session) follows(m message) bool {
 }
 
 // send sends keys in one or more messages, and reports whether the link has taken all of them. A refused message leaves a gap.
-func (s *session) send(c Cluster, to object.NodeID, k kind, keys []object.KeyRef) (sent bool) {
+func (s *session) send(c Node, to object.NodeID, k kind, keys []object.KeyRef) (sent bool) {
 	for sent = true; ; {
 		s.sent++
 		body := binary.BigEndian.AppendUint64(append(make([]byte, 0, 64), byte(k)), s.id)

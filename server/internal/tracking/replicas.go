@@ -12,7 +12,7 @@ import (
 
 // replicas are the other nodes that track keys for this node's clients. It is not safe for concurrent use.
 type replicas struct {
-	cluster Cluster // nil: no key can be announced
+	cluster Node
 	byID    map[object.NodeID]*replica
 }
 
@@ -23,9 +23,6 @@ type replica struct {
 
 // announce asks the live replicas of keys to report their next changes. It returns false if some replica was not asked, or a key has none.
 func (rs *replicas) announce(keys []object.KeyRef, view *topology.Topology, layout command.Layout) (sent bool) {
-	if rs.cluster == nil {
-		return false
-	}
 	sent = true
 	r, byNode := rs.cluster.Ring(), make(map[object.NodeID][]object.KeyRef)
 	for _, key := range keys {

@@ -21,7 +21,7 @@ const (
 
 // subscribers are the other nodes whose clients cache keys of this node's replicas. Its methods may be called concurrently.
 type subscribers struct {
-	cluster Cluster
+	cluster Node
 	maxKeys *atomic.Int64
 	count   atomic.Int32 // of byID
 

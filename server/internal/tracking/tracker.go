@@ -39,26 +39,15 @@ type Tracker struct {
 	unsent     map[*push.Outbox]uint64 // outboxes that may have an invalidation, with puts at the latest
 }
 
-// Node is the part of a cluster's node that a Tracker polls.
+// Node is the part of a cluster's node that a Tracker needs. See cluster.Node for the contracts.
 type Node interface {
 	// NowMillis returns the clock by which keys expire.
 	NowMillis() int64
 	// Heard reports whether the other nodes still send their writes to this node. It may wait for them.
 	Heard() bool
-}
-
-// Cluster is the part of a cluster's node with which the trackers of several nodes work together. See cluster.Node for the contracts.
-// If a Node is no Cluster, its clients keep only copies of its own replicas.
-type Cluster interface {
 	Ring() *ring.Ring
 	SendToWatch(to object.NodeID, body []byte) bool
 	FirstExpiry(key object.KeyRef, slot object.Slot) (int64, error)
-}
-
-// Writer is an operation that knows its client. Changed looks for it in its argument by.
-type Writer interface {
-	// NoLoopClient returns the client that has sent the operation, or nil if that client has not chosen NOLOOP.
-	NoLoopClient() *Client
 }
 
 // New returns a tracker without a limit. The caller registers it as the node's cluster.RowWatch, and calls Run.
@@ -68,9 +57,8 @@ func New(node Node, source topology.Source, layout command.Layout) *Tracker {
 		caches: make(map[*clientCache]struct{}), broadcasts: make(map[*clientCache]struct{}),
 		unsent: make(map[*push.Outbox]uint64),
 	}
-	cluster, _ := node.(Cluster)
-	t.replicas.cluster = cluster
-	t.subscribers.cluster, t.subscribers.maxKeys = cluster, &t.maxKeys
+	t.replicas.cluster = node
+	t.subscribers.cluster, t.subscribers.maxKeys = node, &t.maxKeys
 	return t
 }
 
@@ -86,12 +74,9 @@ func (t *Tracker) Clients() int { return int(t.clients.Load()) }
 func (t *Tracker) Watches() bool { return t.clients.Load() > 0 || t.subscribers.count.Load() > 0 }
 
 // Changed implements cluster.RowWatch.
-func (t *Tracker) Changed(keys [][]byte, by any) {
+func (t *Tracker) Changed(keys [][]byte, author any) {
 	t.subscribers.changed(keys)
-	var writer *Client
-	if w, ok := by.(Writer); ok {
-		writer = w.NoLoopClient()
-	}
+	writer, _ := author.(*Client)
 	t.Invalidate(keys, writer)
 }
 
@@ -140,7 +125,7 @@ func (t *Tracker) Flushed() {
 func (t *Tracker) Receive(from object.NodeID, body []byte) {
 	m, ok := parseMessage(body)
 	switch {
-	case !ok || t.replicas.cluster == nil: // the sender notices the gap or the silence
+	case !ok: // the sender notices the gap or the silence
 	case m.kind == kindTrack || m.kind == kindPing:
 		t.subscribers.receive(from, m)
 	default:

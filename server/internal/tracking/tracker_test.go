@@ -59,22 +59,18 @@ func TestChangeBeforeScriptReadsIsReported(t *testing.T) {
 	wantInvalidated(t, c, "k")
 }
 
-type writeOf struct{ client *Client }
-
-func (w writeOf) NoLoopClient() *Client { return w.client }
-
 func TestWhoIsNotifiedOfAWrite(t *testing.T) {
 	tracker := New(nil, nil, 0)
 	reader, writer, bcast := enable(t, tracker, ""), enable(t, tracker, "NOLOOP"), enable(t, tracker, "BCAST PREFIX o")
 	tracker.table.add(reader.cache, keyRef("k"))
 	tracker.table.add(writer.cache, keyRef("k"))
 
-	tracker.Changed(fields("k other"), writeOf{writer})
+	tracker.Changed(fields("k other"), writer)
 	wantInvalidated(t, reader, "k")
 	wantInvalidated(t, writer)
 	wantInvalidated(t, bcast, "other")
 
-	tracker.Changed(fields("k"), writeOf{})
+	tracker.Changed(fields("k"), nil)
 	wantInvalidated(t, reader) // it has not read the key again
 	wantInvalidated(t, writer, "k")
 	wantInvalidated(t, bcast)
@@ -133,7 +129,7 @@ func TestHeldInvalidationsHaveALimit(t *testing.T) {
 
 // link records the bodies that a tracker sends.
 type link struct {
-	Cluster
+	Node
 	bodies [][]byte
 }
 

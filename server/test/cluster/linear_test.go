@@ -358,6 +358,11 @@ type countedCommit struct {
 	count *atomic.Int64
 }
 
+func (c countedCommit) HardenApart() object.Commit {
+	c.count.Add(1)
+	return c.Commit.HardenApart()
+}
+
 func (c countedCommit) Harden() object.Commit {
 	c.count.Add(1)
 	return c.Commit.Harden()

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/keyspace"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/resp"
@@ -1035,9 +1034,6 @@ func TestPlainClientOfRing(t *testing.T) {
 		c.Want("QUEUED", "MGET", mine, theirs)
 		c.Want(`[OK ["1" "3"]]`, "EXEC")
 		c.Want(":2", "DBSIZE")
-		if got := r.node.scopes; len(got) != 1 || got[0] != keyspace.All {
-			t.Errorf("DBSIZE asked for %v", got)
-		}
 		c.Want("RESET", "RESET")
 		moved(c)
 		// Within a transaction SELECT applies to the commands behind it.

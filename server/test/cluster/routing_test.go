@@ -3,12 +3,12 @@ package cluster_test
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
@@ -150,12 +150,18 @@ func TestMoved(t *testing.T) {
 
 func TestScopes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newStubServer(t, view(3, 3))
-		r.DialCluster().Want(":0", "DBSIZE")
-		r.DialForward().Want(":0", "DBSIZE")
-		if got := r.node.scopes; len(got) != 2 || got[0] != keyspace.Own || got[1] != keyspace.All {
-			t.Errorf("scopes %v", got)
+		r := servertest.NewCluster(t, 3, 3).Servers[0]
+		all, own := r.DialForward(), r.DialCluster()
+		for i := range 90 {
+			all.Want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")
 		}
+		all.Want(":90", "DBSIZE")
+		if n := own.Do("DBSIZE").Int; n == 0 || n >= 90 {
+			t.Errorf("the cluster port counts %d of 90 keys, want only those of its slots", n)
+		}
+		own.Want("OK", "SELECT", "1") // no cluster client does that
+		own.Want("OK", "SELECT", "0")
+		own.Want(":90", "DBSIZE")
 	})
 }
 

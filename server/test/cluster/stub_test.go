@@ -19,14 +19,12 @@ import (
 // stubNode is a member of a ring of several nodes. Tests set the errors of its calls by slot, and it records the calls.
 type stubNode struct {
 	server.Node
-	server.Keyspace
 
-	mu     sync.Mutex
-	errs   map[object.Slot]error
-	seen   []string // each is a kind and two levels
-	scopes []keyspace.Scope
-	flush  cluster.Level
-	multi  error // of calls on several slots
+	mu    sync.Mutex
+	errs  map[object.Slot]error
+	seen  []string // each is a kind and two levels
+	flush cluster.Level
+	multi error // of calls on several slots
 }
 
 func (n *stubNode) failMulti(err error) {
@@ -74,21 +72,9 @@ func (n *stubNode) Finish(cs []*cluster.Call) {
 	n.Node.Finish(well)
 }
 
-func (n *stubNode) Size(scope keyspace.Scope, db uint8) (int64, error) {
-	n.note(scope)
-	return n.Keyspace.Size(scope, db)
-}
-
 func (n *stubNode) Flush(scope keyspace.Scope, db int, level cluster.Level) error {
-	n.note(scope)
 	n.flush = level
 	return n.Node.Flush(scope, db, level)
-}
-
-func (n *stubNode) note(scope keyspace.Scope) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.scopes = append(n.scopes, scope)
 }
 
 // last returns the last call that the node saw.
@@ -110,8 +96,8 @@ func newStubServer(t testing.TB, v topology.View, change ...func(*server.Options
 	r := &stubServer{ring: new(servertest.TopologySource)}
 	r.ring.Current.Store(servertest.MustTopology(t, v))
 	r.Server = servertest.NewServer(t, append([]func(*server.Options){func(o *server.Options) {
-		r.node = &stubNode{Node: o.Node, Keyspace: o.Keys, errs: map[object.Slot]error{}}
-		o.Node, o.Keys, o.Topology = r.node, r.node, r.ring
+		r.node = &stubNode{Node: o.Node, errs: map[object.Slot]error{}}
+		o.Node, o.Topology = r.node, r.ring
 	}}, change...)...)
 	return r
 }

@@ -437,6 +437,9 @@ type bareOp struct {
 
 func (b *bareOp) Reads() object.ReadSet { return b.op.Reads() }
 
+func (*bareOp) Needs() cluster.Needs     { return cluster.Needs{} }
+func (*bareOp) Outcome() cluster.Outcome { return cluster.Outcome{} }
+
 func (b *bareOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	b.reply = b.op.Eval(in, v, m)
 }

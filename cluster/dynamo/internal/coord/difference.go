@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -144,7 +143,7 @@ func (co *Coordinator) settleMany(now timing.Time, op *inflight.Op) {
 // mayPassMany reports whether the first node that differs in many elements may run the operation.
 func mayPassMany(op *inflight.Op, en *local.Env) bool {
 	r := op.Req
-	return request.NeedsOf(r.Op).Forward != nil && !r.AtPrimary() && r.From.Node == 0 && r.Passes == 0 && firstOfMany(op) < en.Place.Lead
+	return r.Op.Needs().Forward != nil && !r.AtPrimary() && r.From.Node == 0 && r.Passes == 0 && firstOfMany(op) < en.Place.Lead
 }
 
 func firstOfMany(op *inflight.Op) int { return bits.TrailingZeros64(uint64(op.Gather.Many)) }

@@ -62,7 +62,7 @@ func MakeTentative(m *wire.Write, en *local.Env, try request.Try, receipt *wire.
 	switch {
 	case try.Born != 0:
 		receipt.Origin = try.Origin
-		receipt.Reply = request.NeedsOf(op).Forward.AppendReply(receipt.Reply)
+		receipt.Reply = op.Needs().Forward.AppendReply(receipt.Reply)
 		m.Born, m.Receipt = try.Born, receipt
 	case en.Repeatable(): // the reply stays in the operation
 		receipt.Origin = wire.Origin{Node: en.Opts.ID, Inc: en.Opts.Inc, ID: m.ID}

@@ -106,7 +106,7 @@ func Events(r *request.Call, o *local.Options) (*outbox.Events, error) {
 		return nil, nil
 	}
 	events := &outbox.Events{Filter: filter}
-	if source := request.NeedsOf(r.Op).Events; source != nil {
+	if source := r.Op.Needs().Events; source != nil {
 		source.AddEvents(events)
 	}
 	r.Exec.Budget.Take(eventCopies * len(events.Payload))
@@ -185,7 +185,7 @@ func Load(r *request.Call, en *local.Env, reads *object.ReadSet, from local.Sour
 	r.Steps.MayLong = r.ReadsLong && (!r.Write || en.Single)
 	// The driver of a local request can begin it again only while it waits for the first step.
 	r.Steps.MayWalk = r.ReadsLong && (r.From.Node != 0 || en.Out.Current.Req == r)
-	if en.Opts.PackedHead != nil && request.RemovesKey(r.Op) {
+	if en.Opts.PackedHead != nil && reads.Heads && r.Op.Needs().RemovesKey {
 		r.Steps.Clears.HLC = en.Host.Now()
 	}
 	err := en.LoadView(&r.Exec, &r.Steps, r.Slot, reads, from)

@@ -152,7 +152,7 @@ func (ot *Table) ForwardReply(r *request.Call) local.Envelope {
 
 // errorWords puts an error into the operation's own words, or else into those of Options.Errors.
 func (ot *Table) errorWords(op request.Op, err error) []byte {
-	if own := request.NeedsOf(op).Errors; own != nil {
+	if own := op.Needs().Errors; own != nil {
 		return own.AppendError(nil, err)
 	}
 	if ot.Opts.Errors != nil {

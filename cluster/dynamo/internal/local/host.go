@@ -221,11 +221,6 @@ type Checkpoints interface {
 	Reach(rollback.Checkpoint) (synced bool)
 	// Require reports whether the node has synced that all members have the checkpoint, and begins to sync that.
 	Require(c rollback.Checkpoint, mark object.HLC) (synced bool)
-}
-
-// MemberCheckpoints are Checkpoints that can be required of single members. With other Checkpoints, all members take part in each round.
-type MemberCheckpoints interface {
-	Checkpoints
 	// RequireOf is Require for a round of some members.
 	RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) (synced bool)
 }

@@ -148,7 +148,7 @@ func (o *Output) SendDelay(to object.NodeID, request *wire.Header, t timing.Time
 
 // Stored notes that an operation's changes are among the writes of the step.
 func (o *Output) Stored(op request.Op) {
-	if s := request.NeedsOf(op).Stored; s != nil {
+	if s := op.Needs().Stored; s != nil {
 		o.Ready.Stored = append(o.Ready.Stored, s)
 	}
 }

@@ -160,8 +160,7 @@ func passCheckpoint(o *local.Options, q *question, pl *local.Placement) bool {
 	case q.stage == stageAgree:
 		return o.Checkpoints.Reach(c)
 	case q.checkpointed && q.limited:
-		byMember, ok := o.Checkpoints.(local.MemberCheckpoints)
-		return !ok || byMember.RequireOf(pl.Participants(), c, q.mark)
+		return o.Checkpoints.RequireOf(pl.Participants(), c, q.mark)
 	}
 	return !q.checkpointed || o.Checkpoints.Require(c, q.mark)
 }

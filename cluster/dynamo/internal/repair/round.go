@@ -404,8 +404,7 @@ type roundParty struct {
 func (cd *Conductor) nextParty() roundParty {
 	r := cd.Place.Ring
 	drained := cd.Mark.Drained >= r.Since(cd.Place.Number)
-	_, byMember := cd.Opts.Checkpoints.(local.MemberCheckpoints)
-	if r.FallbackRule() == ring.NearestFallbacks && drained && (byMember || cd.Opts.Checkpoints == nil) {
+	if r.FallbackRule() == ring.NearestFallbacks && drained {
 		members := cd.Place.Participants()
 		return roundParty{members: members, limited: len(members) < len(r.Members())}
 	}

@@ -162,13 +162,13 @@ func TakesFallbacks(r *Call) bool {
 // StaysHere reports whether a request must not be forwarded.
 func (r *Call) StaysHere() bool {
 	o, s := r.HomeOp(), r.SpanStep()
-	return o != nil && o.Local || s != nil && s.Batch != 0 || NeedsOf(r.Op).Forward == nil
+	return o != nil && o.Local || s != nil && s.Batch != 0 || r.Op.Needs().Forward == nil
 }
 
 // MayRelay reports whether a request may take one more hop. The leader finds the datacenter of a local level from the last sender.
 func (r *Call) MayRelay() bool {
 	local := r.WriteLevel.Level == quorum.LocalQuorum || r.WriteLevel.Level == quorum.LocalOne
-	return r.AtLeader() && !local && (r.From.Node == 0 || r.From.Relay || r.DivertedHere() || r.Displaced) && NeedsOf(r.Op).Forward != nil
+	return r.AtLeader() && !local && (r.From.Node == 0 || r.From.Relay || r.DivertedHere() || r.Displaced) && r.Op.Needs().Forward != nil
 }
 
 // MayWait reports whether a request waits for busy nodes. A batch does if its members do, since their nodes get the busy notices too.
@@ -192,7 +192,7 @@ func (r *Call) RefusedBy(id object.NodeID) bool { return slices.Contains(r.Refus
 
 // NeedsDriver reports whether the driver has to complete a peer's request before it is answered.
 func (r *Call) NeedsDriver() bool {
-	return r.ReadsLong && r.From.Receipt == nil && (r.Snapshot != nil || r.Err == nil && NeedsOf(r.Op).Long.Unfinished())
+	return r.ReadsLong && r.From.Receipt == nil && (r.Snapshot != nil || r.Err == nil && r.Op.Needs().Long.Unfinished())
 }
 
 // LocksKeys reports whether a transaction needs its keys for itself.

@@ -22,13 +22,13 @@ type ExpiryOp struct {
 	value  outbox.Value     // of the expired key
 }
 
-// RemovesKey reports whether an operation is or embeds the ExpiryOp of a whole key.
-func RemovesKey(op Op) bool {
-	o, ok := op.(interface{ wholeKey() bool })
-	return ok && o.wholeKey()
-}
-
 func (o *ExpiryOp) wholeKey() bool { return len(o.Fields) == 0 }
+
+// Needs implements Op.
+func (o *ExpiryOp) Needs() Needs { return Needs{RemovesKey: o.wholeKey()} }
+
+// Outcome implements Op.
+func (*ExpiryOp) Outcome() Outcome { return Outcome{} }
 
 // Reads implements Op.
 func (o *ExpiryOp) Reads() object.ReadSet {

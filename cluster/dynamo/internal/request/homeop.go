@@ -21,7 +21,7 @@ type HomeOp struct {
 	Reply []byte
 }
 
-var _ Operation = (*HomeOp)(nil)
+var _ Op = (*HomeOp)(nil)
 
 // The body of a forwarded HomeOp begins with one of these marks.
 const homeWriteMark, homeReadMark = "\x00\xfd", "\x00\xfc"

@@ -6,12 +6,17 @@ import (
 )
 
 // Op is one client operation over the rows of one slot, as the core sees it: the reply stays with whoever made it.
-// Most are an Operation too.
+//
+// Needs and Outcome are called several times, also with a partition's mutex held. They must not wait or allocate.
 type Op interface {
 	// Reads returns the keys that the operation touches and whether it must see them.
 	Reads() object.ReadSet
 	// Eval decides what changes. It is pure and may run again on a newer view.
 	Eval(in *object.Input, v *object.View, m *object.Mutation)
+	// Needs returns the same value for as long as the operation runs.
+	Needs() Needs
+	// Outcome describes the latest evaluation.
+	Outcome() Outcome
 }
 
 // ForwardedOp is an operation that can run on another node than the one whose client sent it. See Needs.Forward.
@@ -25,17 +30,6 @@ type ForwardedOp interface {
 	TakeReply(reply []byte)
 }
 
-// Operation is an Op that needs more than to be evaluated on the node where it began.
-//
-// Both methods are called several times, also with a partition's mutex held. They must not wait or allocate.
-type Operation interface {
-	Op
-	// Needs returns the same value for as long as the operation runs.
-	Needs() Needs
-	// Outcome describes the latest evaluation.
-	Outcome() Outcome
-}
-
 // Needs lists all that an operation can ask of the core and its driver. A zero field asks for nothing.
 //
 // An operation usually puts itself into the fields. A wrapper returns the Needs of the inner operation, and replaces the fields that it
@@ -46,6 +40,8 @@ type Needs struct {
 	// Barrier marks an operation that reads and changes nothing. At LINEAR it succeeds once every transaction with an earlier stamp is
 	// either aborted for good, or has its rows and receipts at a majority.
 	Barrier bool
+	// RemovesKey marks the ExpiryOp of a whole key.
+	RemovesKey bool
 	// Forward lets the operation run on another node. Without it, that is ErrNotForwardable. The operations of Host.Parse must set it.
 	Forward ForwardedOp
 	// Stored is notified when the changes are stored.
@@ -54,6 +50,12 @@ type Needs struct {
 	Events EventSource
 	// Compound says whether a power cut must leave the changes of a transaction whole or absent.
 	Compound Compounder
+	// Guess names more keys for the read-ahead, and for the first round trip of a transaction over several slots.
+	Guess Guesser
+	// Discovery lets such a transaction find its keys in evaluations that do not count: see object.ErrGuessed.
+	Discovery Discoverer
+	// Rehearsal lets the driver fetch the operation's rows from a storage tier before it locks the partition.
+	Rehearsal Rehearser
 
 	// For the operation of this node's client:
 
@@ -61,10 +63,6 @@ type Needs struct {
 	Recovery Recoverable
 	// Order is the order of the events that Stored publishes. The core marks it as contested if a receipt has shown the commit.
 	Order *object.WriteOrder
-	// Guess names more keys for the first round trip of a transaction over several slots.
-	Guess Guesser
-	// Discovery lets such a transaction find its keys in evaluations that do not count: see object.ErrGuessed.
-	Discovery Discoverer
 
 	// For an operation that a peer has forwarded:
 
@@ -76,6 +74,8 @@ type Needs struct {
 	Errors ErrorWriter
 	// Long lets the driver read a long collection from a snapshot.
 	Long LongOp
+	// Spanning is set if the operation was parsed for keys of any slots.
+	Spanning SpanningOp
 }
 
 // Outcome is the result of an evaluation, apart from its mutation and its reply.
@@ -91,25 +91,9 @@ type Outcome struct {
 	Members int
 }
 
-// NeedsOf returns the needs of any Op.
-func NeedsOf(op Op) Needs {
-	if o, ok := op.(Operation); ok {
-		return o.Needs()
-	}
-	return adapter{op}.Needs()
-}
-
-// OutcomeOf returns the outcome of any Op's latest evaluation.
-func OutcomeOf(op Op) Outcome {
-	if o, ok := op.(Operation); ok {
-		return o.Outcome()
-	}
-	return adapter{op}.Outcome()
-}
-
 // Conclude runs the effects of a peer's operation that has succeeded, and appends its reply to dst.
 func Conclude(dst []byte, op Op) []byte {
-	needs := NeedsOf(op)
+	needs := op.Needs()
 	if needs.Effects != nil {
 		needs.Effects.Conclude()
 	}
@@ -122,6 +106,23 @@ type Storer interface {
 	// Stored is called under the partition's mutex, so in the order in which operations ran. It must not wait. The operation may still
 	// miss its level.
 	Stored()
+	// Author returns a value by which a watch of rows knows the operation's client, or nil. sole has the names of the keys that the
+	// operation has changed, and no other member of its batch has.
+	Author() (author any, sole [][]byte)
+}
+
+// Rehearser is the type of Needs.Rehearsal.
+type Rehearser interface {
+	// Searches reports whether an evaluation may well ask for rows beyond the read set.
+	Searches() bool
+	// Rehearse is Eval without a reply or any other effect. The keys of the view are of different instants.
+	Rehearse(in *object.Input, v *object.View, m *object.Mutation)
+}
+
+// SpanningOp is the type of Needs.Spanning. Its keys may be in any slots.
+type SpanningOp interface {
+	ForwardedOp
+	SlotOf(object.KeyRef) object.Slot
 }
 
 // EventSource is the type of Needs.Events.
@@ -134,12 +135,6 @@ type EventSource interface {
 type Compounder interface {
 	// IsCompound reports whether the operation is a MULTI, a script or a command on several keys. A batch is compound if any member is.
 	IsCompound() bool
-}
-
-// Recoverable is the type of Needs.Recovery.
-type Recoverable interface {
-	// WantsReceipt reports whether a forwarded write is to leave a receipt. A transaction always does.
-	WantsReceipt() bool
 }
 
 // Guesser is the type of Needs.Guess.
@@ -176,60 +171,15 @@ type LongOp interface {
 	ForwardedOp
 	// Unfinished reports whether the last Eval has left work for the driver.
 	Unfinished() bool
+	// Finish completes an operation that is Unfinished. It runs on a goroutine of its own, and no partition is locked.
+	Finish(ElementSource) error
 }
 
-// An Op that is no Operation states its needs by optional methods. Package dynamo exports their interfaces as deprecated.
+// ElementSource returns the elements of one type under a key that the view of an operation has left out.
+type ElementSource func(key object.KeyRef, kind byte, clear object.Stamp, at object.HLC) Elements
 
-// Barrier is an operation that reads and changes nothing, and waits for earlier transactions.
-type Barrier interface {
-	ForwardedOp
-	// IsBarrier only marks the type.
-	IsBarrier()
-}
-
-// Batch is an operation of Options.Batch that may shrink when it is evaluated.
-type Batch interface {
-	Op
-	Len() int
-}
-
-// Leaver is an open operation that may turn out to need other slots.
-type Leaver interface {
-	Left() bool
-}
-
-// Detacher is an operation that knows whether it points into the rows that it has read.
-type Detacher interface {
-	Detached() bool
-}
-
-// adapter makes an Operation of an Op that states its needs by having optional methods.
-type adapter struct{ Op }
-
-func (a adapter) Needs() (n Needs) {
-	if sized, ok := a.Op.(interface{ Bytes() int }); ok {
-		n.Bytes = sized.Bytes()
-	}
-	_, n.Barrier = a.Op.(Barrier)
-	n.Forward, _ = a.Op.(ForwardedOp)
-	n.Stored, _ = a.Op.(Storer)
-	n.Recovery, _ = a.Op.(Recoverable)
-	n.Guess, _ = a.Op.(Guesser)
-	n.Effects, _ = a.Op.(Concluder)
-	n.Errors, _ = a.Op.(ErrorWriter)
-	n.Long, _ = a.Op.(LongOp)
-	return n
-}
-
-func (a adapter) Outcome() (o Outcome) {
-	if l, ok := a.Op.(Leaver); ok {
-		o.Left = l.Left()
-	}
-	if d, ok := a.Op.(Detacher); ok {
-		o.Detached = d.Detached()
-	}
-	if b, ok := a.Op.(Batch); ok {
-		o.Batch, o.Members = true, b.Len()
-	}
-	return o
+// Elements are the live elements of a collection, as they were when an operation ran.
+type Elements interface {
+	// Each calls fn with all elements, sorted by name, until it returns false. The arguments are valid during the call.
+	Each(fn func(name []byte, e *object.ElementRow) bool) error
 }

@@ -3,10 +3,57 @@ package request
 import (
 	"errors"
 
+	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/engine/object"
 )
+
+// Recoverable is the type of Needs.Recovery: the operation of a client. When another node fails, the driver tries it again as far as that is
+// safe: see docs/design/replication.md#recovery. The driver calls one method at a time, and none may block.
+type Recoverable interface {
+	ForwardedOp
+	// Abandoned reports whether the client has gone.
+	Abandoned() bool
+	// WantsReceipt reports whether a forwarded write is to leave a receipt, because it is an overwrite or a pop. A transaction always does.
+	WantsReceipt() bool
+	// Pops reports whether the operation takes elements from lists or sorted sets, so that it is recovered by Renewal.
+	Pops() bool
+	// Renewal returns the write that saves the elements which a pop may have removed on a dead node. The pop has no stamp up to after.
+	// REQUIRES: it WantsReceipt and Pops.
+	Renewal(after object.HLC) ForwardedOp
+	// Repeat returns the second run of an overwrite that has no stamp up to after. first is the receipt of the first run, or nil.
+	// REQUIRES: it WantsReceipt and is no pop.
+	Repeat(after object.HLC, first *receipt.Receipt) Repeat
+}
+
+// Repeat is the second run of an overwrite. It does nothing if another write has come in between.
+type Repeat interface {
+	ForwardedOp
+	// Cover says that no earlier run has a stamp above limit. It comes before the first try.
+	Cover(limit object.HLC)
+	// Decided reports whether its reply is that of the overwrite.
+	Decided() bool
+	// Confirm decides an undecided repeat with the reply of the receipt.
+	Confirm()
+	// Excuse lets the next try pass over the writes that have left the latest try undecided. It returns false if that cannot help.
+	Excuse() bool
+}
+
+// NoRepeat is embedded by a Recoverable that needs neither a renewal nor a repeat, such as a transaction or a read.
+type NoRepeat struct{}
+
+// WantsReceipt implements Recoverable.
+func (NoRepeat) WantsReceipt() bool { return false }
+
+// Pops implements Recoverable.
+func (NoRepeat) Pops() bool { return false }
+
+// Renewal implements Recoverable.
+func (NoRepeat) Renewal(object.HLC) ForwardedOp { return nil }
+
+// Repeat implements Recoverable.
+func (NoRepeat) Repeat(object.HLC, *receipt.Receipt) Repeat { return nil }
 
 // Progress is how far a write had got when it timed out. The driver decides from it whether the write may run again: see
 // docs/design/replication.md#recovery.
@@ -66,7 +113,7 @@ func (r *Call) Receipt() *wire.Receipt {
 	if r.From.Origin.Node == 0 {
 		return nil
 	}
-	return &wire.Receipt{Origin: r.From.Origin, Reply: NeedsOf(r.Op).Forward.AppendReply(nil)}
+	return &wire.Receipt{Origin: r.From.Origin, Reply: r.Op.Needs().Forward.AppendReply(nil)}
 }
 
 // TakeReceipt makes the reply in a receipt the request's reply. The reply is empty if the client's own node has evaluated the transaction,
@@ -76,12 +123,12 @@ func (r *Call) TakeReceipt(reply []byte) {
 	case r.From.Node != 0:
 		r.From.Receipt = &wire.Receipt{Reply: reply}
 	case len(reply) > 0:
-		NeedsOf(r.Op).Forward.TakeReply(reply)
-	case NeedsOf(r.Op).Stored != nil:
-		if order := NeedsOf(r.Op).Order; order != nil {
+		r.Op.Needs().Forward.TakeReply(reply)
+	case r.Op.Needs().Stored != nil:
+		if order := r.Op.Needs().Order; order != nil {
 			order.Contested = true // earlier writes of its batch may be recovered later
 		}
-		NeedsOf(r.Op).Stored.Stored()
+		r.Op.Needs().Stored.Stored()
 	}
 }
 
@@ -100,7 +147,7 @@ func (r *Call) NeedsEntry() bool {
 		if member.Repeats() {
 			return true
 		}
-		if effects := NeedsOf(member.Op).Effects; effects != nil && member.From.Origin.Node != 0 && effects.Concludes() {
+		if effects := member.Op.Needs().Effects; effects != nil && member.From.Origin.Node != 0 && effects.Concludes() {
 			return true
 		}
 	}

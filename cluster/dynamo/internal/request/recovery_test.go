@@ -12,9 +12,10 @@ type publisher struct {
 	order, published object.WriteOrder
 }
 
-func (p *publisher) Needs() Needs   { return Needs{Stored: p, Order: &p.order} }
-func (*publisher) Outcome() Outcome { return Outcome{} }
-func (p *publisher) Stored()        { p.published = p.order }
+func (p *publisher) Needs() Needs          { return Needs{Stored: p, Order: &p.order} }
+func (*publisher) Outcome() Outcome        { return Outcome{} }
+func (*publisher) Author() (any, [][]byte) { return nil, nil }
+func (p *publisher) Stored()               { p.published = p.order }
 
 func TestRecoveredWriteIsContested(t *testing.T) {
 	p := &publisher{order: object.WriteOrder{At: 1}}

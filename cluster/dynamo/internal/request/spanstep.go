@@ -23,7 +23,7 @@ type SpanStep struct {
 	from  []int          // by key, and one more: where its references begin in reads.Elements
 }
 
-var _ Operation = (*SpanStep)(nil)
+var _ Op = (*SpanStep)(nil)
 
 // Needs implements Operation.
 func (s *SpanStep) Needs() Needs { return Needs{Bytes: s.Bytes(), Forward: s} }

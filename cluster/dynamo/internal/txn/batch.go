@@ -132,7 +132,7 @@ func smallRead(reads *object.ReadSet) bool {
 // shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
 func (tx *Transactions) shrink(now timing.Time, op *inflight.Op) (ended bool) {
 	r := op.Req
-	o := request.OutcomeOf(r.Op)
+	o := r.Op.Outcome()
 	switch {
 	case !o.Batch || o.Members == len(r.Members):
 	case o.Members == 0:

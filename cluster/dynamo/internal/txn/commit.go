@@ -208,7 +208,7 @@ func NeedsSync(r *request.Call, o *local.Options) bool {
 		return false
 	}
 	for member := range r.Each {
-		if c := request.NeedsOf(member.Op).Compound; c != nil && c.IsCompound() {
+		if c := member.Op.Needs().Compound; c != nil && c.IsCompound() {
 			return true
 		}
 	}

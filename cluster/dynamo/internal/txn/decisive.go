@@ -154,7 +154,7 @@ func (o *offer) addResults(accepts []*wire.Accept, r *request.Call) {
 		if i < 0 || accepts[i] == nil || o.room < 0 || member.NeedsDriver() {
 			continue
 		}
-		needs, h := request.NeedsOf(member.Op), &member.From.Header
+		needs, h := member.Op.Needs(), &member.From.Header
 		if needs.Notifies || needs.Effects != nil && needs.Effects.Concludes() {
 			continue
 		}

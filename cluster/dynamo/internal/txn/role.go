@@ -8,7 +8,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/locks"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
 	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
 	"github.com/rondokv/rondo/cluster/register"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -167,7 +166,7 @@ func (t *transaction) Confirmed(op *inflight.Op) bool {
 	if !t.tx.leader.holds(t.ballot) || !p.Confirmed(t.round) || t.awaits != nil && !t.awaits.Spread {
 		return false
 	}
-	barrier := request.NeedsOf(op.Req.Op).Barrier
+	barrier := op.Req.Op.Needs().Barrier
 	return !barrier || !slices.ContainsFunc(p.Proposals(), func(e *register.Proposal) bool {
 		return e.Stamp.HLC <= op.Replicate.Stamp.HLC && !e.Spread && !e.Undecided()
 	})

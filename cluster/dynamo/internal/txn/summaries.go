@@ -95,7 +95,7 @@ func (tx *Transactions) evaluate(op *inflight.Op) (object.Stamp, error) {
 		stamp, err := eval.Run(r, tx.Env, &op.Reads)
 		r.Exec.In.Load, r.Exec.In.LoadsLast = nil, false
 		tx.ops.Extend(op, timing.WorkOfGather(r.Exec.View.Keys, &op.Reads).Time())
-		if o := request.OutcomeOf(r.Op); !errors.Is(err, request.ErrReadMore) || o.Batch && o.Members == 0 {
+		if o := r.Op.Outcome(); !errors.Is(err, request.ErrReadMore) || o.Batch && o.Members == 0 {
 			return stamp, err
 		}
 	}

@@ -205,7 +205,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 	if summaries {
 		op.Gather.Summaries, op.Reads.Elements = true, request.WithCounts(nil, len(op.Reads.Keys))
 	}
-	if request.NeedsOf(r.Op).Barrier {
+	if r.Op.Needs().Barrier {
 		stateOf(op).round, op.Phase = tx.leader.proposer.Confirm(), inflight.Confirming
 		op.Replicate.Stamp.HLC = tx.Host.Now()
 		tx.Kick()
@@ -235,7 +235,7 @@ func (tx *Transactions) again(now timing.Time, op *inflight.Op) {
 // answerIfLeft answers a transaction that has left its slot when it was explored, and reports whether it has. Nothing need be gathered: the
 // operation is right over several slots, whatever the replicas have.
 func (tx *Transactions) answerIfLeft(op *inflight.Op) bool {
-	if !request.OutcomeOf(op.Req.Op).Left || op.Req.NeedsEntry() {
+	if !op.Req.Op.Outcome().Left || op.Req.NeedsEntry() {
 		return false
 	}
 	stateOf(op).ticket.Served = true

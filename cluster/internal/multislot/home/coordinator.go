@@ -57,7 +57,7 @@ type Result struct {
 func (c *Coordinator) Run(t *span.Transaction, portable bool) (Result, error) {
 	ch := &chooser{c: c, slotOf: t.SlotOf}
 	defer ch.end()
-	if needs := dynamo.NeedsOf(t.Op); portable && needs.Forward != nil && needs.Bytes <= maxMemberBytes {
+	if needs := t.Op.Needs(); portable && needs.Forward != nil && needs.Bytes <= maxMemberBytes {
 		ch.begin(t)
 	}
 	path := route.TwoPhase
@@ -99,7 +99,7 @@ var errDeclined = errors.New("home: the home has not run the transaction")
 
 // runAt sends a transaction to its home.
 func (c *Coordinator) runAt(slot object.Slot, t *span.Transaction, keys []key) (Result, error) {
-	forward := dynamo.NeedsOf(t.Op).Forward
+	forward := t.Op.Needs().Forward
 	op := &dynamo.HomeOp{Body: forward.AppendBody(appendLimits(nil, t.Limits)), ReadOnly: !t.Write}
 	r := &dynamo.Request{Op: op, Slot: slot, Write: true, Atomic: true, ReadLevel: t.ReadLevel, WriteLevel: t.WriteLevel}
 	if l := t.WriteLevel; !t.Write || l.Sloppy || l.Level == 1 || l.Level == quorum.Any || l.Level == quorum.LocalOne {
@@ -128,7 +128,7 @@ func (c *Coordinator) take(b []byte, t *span.Transaction, keys []key) (Result, e
 	if err != nil {
 		return Result{}, errors.Join(&dynamo.TimeoutError{Progress: dynamo.Unknown}, err)
 	}
-	dynamo.NeedsOf(t.Op).Forward.TakeReply(rest)
+	t.Op.Needs().Forward.TakeReply(rest)
 	c.Directory(func(d *Directory) { d.unite(c.Host.Time(), keys, m.home) })
 	result := Result{Partitions: m.partitions, Keys: make([]object.KeyRef, len(m.keys))}
 	for i, k := range m.keys {
@@ -190,7 +190,7 @@ func (c *Coordinator) partitions(slots []object.Slot) int {
 
 // notifyStored calls Needs.Stored of a transaction that has succeeded.
 func notifyStored(t *span.Transaction) {
-	if op := dynamo.NeedsOf(t.Op).Stored; op != nil && len(t.Written) > 0 {
+	if op := t.Op.Needs().Stored; op != nil && len(t.Written) > 0 {
 		op.Stored()
 	}
 }
@@ -238,7 +238,7 @@ func (ch *chooser) end() { ch.c.Directory(func(d *Directory) { d.end(ch.keys) })
 func (c *Coordinator) declared(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) (keys []key, few bool) {
 	known := op.Reads().Keys
 	var likely []object.KeyRef
-	if g := dynamo.NeedsOf(op).Guess; g != nil {
+	if g := op.Needs().Guess; g != nil {
 		likely = g.Likely()
 	}
 	if max(len(known), len(likely)) > maxMemberKeys {

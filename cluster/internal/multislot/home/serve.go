@@ -107,7 +107,7 @@ func (s *service) finds(refs []object.KeyRef) error {
 
 // members returns the members that the latest evaluation has run.
 func (s *service) members() []dynamo.Op {
-	if o := dynamo.OutcomeOf(s.t.Op); s.size > 1 && o.Batch {
+	if o := s.t.Op.Outcome(); s.size > 1 && o.Batch {
 		return s.ops[:o.Members]
 	}
 	return s.ops[:s.size]
@@ -135,7 +135,7 @@ func (s *service) encode(u *span.Unfinished) ([][]byte, error) {
 			_, changed := slices.BinarySearch(written, s.slotOf(ref))
 			m.keys = append(m.keys, touchedKey{ref, changed})
 		}
-		b := dynamo.NeedsOf(op).Forward.AppendReply(m.append(make([]byte, 0, replyRoom)))
+		b := op.Needs().Forward.AppendReply(m.append(make([]byte, 0, replyRoom)))
 		replies, size = append(replies, b), size+len(b)
 		if size > maxReplyBytes {
 			return nil, dynamo.ErrTooLarge

@@ -101,6 +101,9 @@ type checkOp struct {
 
 func (o checkOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys} }
 
+func (checkOp) Needs() dynamo.Needs     { return dynamo.Needs{} }
+func (checkOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+
 func (o checkOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	if !slices.EqualFunc(o.keys, v.Keys, func(k object.KeyRef, s object.KeyState) bool { return string(k.Name) == string(s.Row.Value.Bytes) }) {
 		o.t.Errorf("the view does not have the keys from %s on", o.keys[0].Name)
