@@ -34,9 +34,9 @@ tested_binary() { echo "$PWD/bin/tested/assertions-$ASSERTIONS${1:+-$1}${RACE:+-
 # rows <file> prints a table without its comments and empty lines.
 rows() { grep -v -e '^#' -e '^$' "$1"; }
 
-# system_packages lists the directories of internal/test that have tests with the tag blackbox.
+# system_packages lists the directories in test/ that have tests with the tag blackbox.
 system_packages() {
-	grep -l '^//go:build.*blackbox' internal/test/*/*_test.go | cut -d / -f 3 | sort -u
+	grep -l '^//go:build.*blackbox' test/*/*_test.go | cut -d / -f 2 | sort -u
 }
 
 # fuzz_targets [<directory>...] prints a line "<package> <name>" for each fuzz target.

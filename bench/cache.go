@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/rondokv/rondo/bench/internal/cacheload"
+	"github.com/rondokv/rondo/bench/cacheload"
 )
 
 // MeasureCache uses several systems as a cache, one after another. Each system is filled, and then gets the same requests: a read, and

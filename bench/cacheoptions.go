@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/bench/internal/budget"
+	"github.com/rondokv/rondo/bench/budget"
 	"github.com/rondokv/rondo/bench/load"
 )
 

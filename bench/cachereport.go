@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/bench/internal/budget"
-	"github.com/rondokv/rondo/bench/internal/cacheload"
+	"github.com/rondokv/rondo/bench/budget"
+	"github.com/rondokv/rondo/bench/cacheload"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // CacheReport is the outcome of MeasureCache.

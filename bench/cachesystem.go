@@ -11,10 +11,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/rondokv/rondo/bench/internal/budget"
-	"github.com/rondokv/rondo/bench/internal/cacheload"
+	"github.com/rondokv/rondo/bench/budget"
+	"github.com/rondokv/rondo/bench/cacheload"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // The limits of Redis and memcached, in percent of CacheOptions.Memory. These servers need some memory beyond their limits.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/bench/raw"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // MeasureCluster starts a Rondo cluster and what it is compared with, loads each over all its slots, and prints what an

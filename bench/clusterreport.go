@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // ClusterReport is the outcome of MeasureCluster.

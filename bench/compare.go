@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/bench/raw"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // Compare starts all servers, fills their key spaces, and measures cell by

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // CompareReport is the outcome of Compare. Servers[0] is the reference.

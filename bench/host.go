@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 const (

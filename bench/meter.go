@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/bench/raw"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // cpuOf is the CPU time of some processes together.

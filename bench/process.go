@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/internal/machine/cgroup"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // Server is a server to compare: a program and its arguments, in which {port}

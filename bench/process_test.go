@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 // redisPath skips the test where no redis-server is installed.

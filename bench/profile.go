@@ -210,15 +210,15 @@ var parts = [...]partRule{
 	{"write to peers", "peer.(*writer).put"},
 	{"read from peers", "peer.(*reader).run"},
 	{"frames: encode, decode, checksum", "cluster/wire."},
-	{"links: queues, wake-ups", "cluster/peer."},
+	{"links: queues, wake-ups", "cluster/member/peer."},
 	{"log: write and wait for it", "pebble/v2/record. pebble/v2/vfs. engine.(*commitGroup) engine.(*walFile) engine.(*guardedFile)"},
 	{"memtable", "arenaskl. pebble/v2.(*memTable)"},
 	{"store: batch and commit", "cockroachdb/pebble"},
 	{"row cache", "engine/rowcache."},
-	{"core: rows, quorums", "cluster/dynamo. engine/object. cluster/ring. cluster/quorum."},
-	{"engine", "rondo/engine. engine/internal/writebuffer. engine/internal/compaction. engine/internal/damage. engine/internal/layout."},
-	{"node: locks, waiting, timers", "rondo/cluster. cluster/hlc. ain.(*membership)"},
-	{"gossip", "hashicorp/memberlist. cluster/gossip."},
+	{"core: rows, quorums", "cluster/dynamo. datatype/object. cluster/ring. cluster/quorum."},
+	{"engine", "rondo/engine. engine/writebuffer. engine/compaction. engine/damage. engine/layout."},
+	{"node: locks, waiting, timers", "rondo/cluster. cluster/clock/hlc. ain.(*membership)"},
+	{"gossip", "hashicorp/memberlist. cluster/member/gossip."},
 	{"front door", "rondo/server tidwall/redcon."},
 	{"scheduler", "runtime.mcall runtime.schedule runtime.findRunnable runtime.park_m runtime.mstart runtime.goexit0"},
 }
@@ -254,7 +254,7 @@ func partOf(stack []string) string {
 
 // forPeer reports whether a stack is of what a peer asked for.
 func forPeer(stack []string) bool {
-	return slices.ContainsFunc(stack, func(f string) bool { return strings.Contains(f, "cluster/peer.(*reader).") })
+	return slices.ContainsFunc(stack, func(f string) bool { return strings.Contains(f, "cluster/member/peer.(*reader).") })
 }
 
 // traceReader sums up what go tool pprof -traces prints: stacks between lines of dashes, innermost function first, the

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // redisBenchmark sends n requests of a cell to addr with the tool at path, which is pinned to a core.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/bench/raw"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/rondokv/rondo/bench/internal/budget"
+	"github.com/rondokv/rondo/bench/budget"
 	"github.com/rondokv/rondo/bench/load"
 )
 

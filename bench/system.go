@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/bench/proc"
-	"github.com/rondokv/rondo/internal/dev/delay"
-	"github.com/rondokv/rondo/internal/dev/memshare"
+	"github.com/rondokv/rondo/bench/delay"
+	"github.com/rondokv/rondo/conf/memshare"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // system is several server processes that hold the same keys between them: a Rondo cluster, or a Redis primary with its

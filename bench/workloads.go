@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/bench/internal/workload"
+	"github.com/rondokv/rondo/bench/delay"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/internal/dev/delay"
+	"github.com/rondokv/rondo/bench/workload"
 )
 
 // MeasureWorkloads runs application workloads on a Rondo cluster, and prints the cost of each unit of work.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/bench/internal/workload"
+	"github.com/rondokv/rondo/bench/workload"
 )
 
 // workloadSide is one system under application workloads.

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/waitlist"
-	"github.com/rondokv/rondo/cluster/turn"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/operation/turn"
+	"github.com/rondokv/rondo/cluster/operation/waitlist"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Waiter is a client of this node that waits until one of some keys has an element for it. The keys may be in any slots. Its methods are for one

@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/hlc"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/cluster/internal/operation"
-	"github.com/rondokv/rondo/cluster/internal/ticker"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/operation"
+	"github.com/rondokv/rondo/cluster/view/ticker"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Call is one operation that runs through a node. Set Op, Write, and Slot or Multi. Set the levels and the Deadline if they

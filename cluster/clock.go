@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/hlc"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // newClock returns the clock of a view that has its ring.

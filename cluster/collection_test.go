@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // hash makes a hash of so many fields.

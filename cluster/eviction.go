@@ -4,16 +4,16 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/evict"
-	"github.com/rondokv/rondo/cluster/internal/expiry"
-	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/cluster/view"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/parallel"
 )
 

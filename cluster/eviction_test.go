@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/evict"
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // Each policy keeps the data within the limit, and evicts the keys that its name says.

@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/evict"
-	"github.com/rondokv/rondo/cluster/internal/expiry"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,

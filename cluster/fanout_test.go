@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/turn"
+	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/memnet"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memnet"
 )
 
 // talliedLinks counts the messages that a node sends.

@@ -8,12 +8,12 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/inventory"
-	"github.com/rondokv/rondo/cluster/internal/view"
-	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/dynamo/register"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/cluster/rows/inventory"
+	"github.com/rondokv/rondo/cluster/view"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 var (

@@ -11,8 +11,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // brittle is a store whose rows can be damaged.

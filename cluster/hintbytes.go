@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/keycount"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/keyspace/keycount"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // storedHints adds up the hints in a store by reading all of them.

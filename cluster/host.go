@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A partition is the dynamo.Host of its core. The core calls it within a step, with the mutex held. A step reads the wall clock

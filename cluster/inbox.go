@@ -7,19 +7,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/busy"
-	"github.com/rondokv/rondo/cluster/internal/lateness"
-	"github.com/rondokv/rondo/cluster/internal/multislot"
-	"github.com/rondokv/rondo/cluster/internal/overload"
-	"github.com/rondokv/rondo/cluster/internal/readahead"
-	"github.com/rondokv/rondo/cluster/internal/ticker"
-	"github.com/rondokv/rondo/cluster/internal/view"
+	"github.com/rondokv/rondo/cluster/operation/multislot"
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/cluster/readahead"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/view"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/cluster/view/busy"
+	"github.com/rondokv/rondo/cluster/view/lateness"
+	"github.com/rondokv/rondo/cluster/view/overload"
+	"github.com/rondokv/rondo/cluster/view/ticker"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Inbox hands the messages of peers to partitions. The link's reader, or one of its lanes, runs each step itself. But a step can take

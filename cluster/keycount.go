@@ -3,9 +3,9 @@ package cluster
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/internal/inventory"
-	"github.com/rondokv/rondo/cluster/internal/keycount"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/keyspace/keycount"
+	"github.com/rondokv/rondo/cluster/rows/inventory"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // DataBytes returns the size of the node's keys outside the feed's database, before compression. It is too low while keys are being counted.

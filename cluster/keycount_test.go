@@ -10,13 +10,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/internal/expiry"
-	"github.com/rondokv/rondo/cluster/internal/inventory"
-	"github.com/rondokv/rondo/cluster/internal/keycount"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
+	"github.com/rondokv/rondo/cluster/keyspace/keycount"
 	"github.com/rondokv/rondo/cluster/rows"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/cluster/rows/inventory"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // setField writes one field of a hash; a ttl of 0 is none.

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // KeyReport is what one member of the ring holds of a key.

@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // scanOnlyStore is a store for a caller without the partition's lock. A Get could put a replaced row into the row cache, or give it a head.

@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Keyspace returns the operations that count and list keys.

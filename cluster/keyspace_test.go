@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A partition whose database row cannot be read is not served; the others are.

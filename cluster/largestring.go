@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/rows"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // stringCache implements rows.LargeStrings. Each hit is checked against the store, so no write, flush or repair has to know of the cache.

@@ -1,12 +1,12 @@
 package cluster
 
 import (
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/lateness"
+	"github.com/rondokv/rondo/cluster/sickness"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/cluster/view/lateness"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // watchLateness makes the node's lateness.Detector, and lets the view count late peers as sick. Without Options.Distance and

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A call with ReadsLong set may be evaluated without the elements of a long collection: object.KeyState.Long. The caller then reads them

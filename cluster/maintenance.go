@@ -5,15 +5,15 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/journal"
-	"github.com/rondokv/rondo/cluster/internal/readahead"
-	"github.com/rondokv/rondo/cluster/internal/view"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/readahead"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/journal"
+	"github.com/rondokv/rondo/cluster/view"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Mover returns the part of the node that copies and clears the partitions that move.

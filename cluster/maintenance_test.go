@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/epoch"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Without a workspace, each partition would keep buffers of its own.

@@ -2,8 +2,8 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/busy"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/busy"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/machine/cores"
 )
 

@@ -4,11 +4,11 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/multislot"
-	"github.com/rondokv/rondo/cluster/internal/multislot/multiread"
-	"github.com/rondokv/rondo/cluster/span"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/cluster/operation/multislot"
+	"github.com/rondokv/rondo/cluster/operation/multislot/multiread"
+	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/route"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // MultiSlot is the part of a Call whose keys are in several slots. Such a call is atomic.

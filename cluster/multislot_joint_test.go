@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // sumOp reads numbers. If it writes, it sets each key to the sum of all plus one.

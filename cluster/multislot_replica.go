@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/multislot"
-	"github.com/rondokv/rondo/cluster/internal/ticker"
-	"github.com/rondokv/rondo/cluster/internal/timekeeper"
+	"github.com/rondokv/rondo/cluster/operation/multislot"
+	"github.com/rondokv/rondo/cluster/view/ticker"
+	"github.com/rondokv/rondo/cluster/view/timekeeper"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // slotReplica answers the MultiReads and MultiSteps of this node and of its peers, one partition after the other. It implements

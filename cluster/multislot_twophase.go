@@ -7,10 +7,10 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/multislot"
-	"github.com/rondokv/rondo/cluster/internal/multislot/home"
-	"github.com/rondokv/rondo/cluster/span"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/operation/multislot"
+	"github.com/rondokv/rondo/cluster/operation/multislot/home"
+	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // The limits of a Span.

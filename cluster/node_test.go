@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/evict"
-	"github.com/rondokv/rondo/cluster/internal/expiry"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testenv"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // op does one thing to one key, and remembers what it read.

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/evict"
-	"github.com/rondokv/rondo/cluster/internal/expiry"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // overlapRunner counts the goroutines that wait for their calls at once.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/operation"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/operation"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Overload is the number of operations and requests that a node has refused or dropped before anything was done.

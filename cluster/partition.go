@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/expiry"
-	"github.com/rondokv/rondo/cluster/internal/inventory"
-	"github.com/rondokv/rondo/cluster/internal/operation"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/operation"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/inventory"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // partition drives the core of one partition. It is the unit of locking.

@@ -14,8 +14,8 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/memnet"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memnet"
 )
 
 // testCluster is a cluster of nodes in one process.

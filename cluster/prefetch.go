@@ -3,11 +3,11 @@ package cluster
 import (
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/readahead"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // UpcomingKeys is how many keys are prefetched at once.

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/cluster/internal/waitlist"
+	"github.com/rondokv/rondo/cluster/operation/waitlist"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // openQuestions makes the node's ask.Exchange, with the handlers of this package and those of Options.

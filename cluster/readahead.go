@@ -2,12 +2,12 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/expiry"
-	"github.com/rondokv/rondo/cluster/internal/readahead"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
+	"github.com/rondokv/rondo/cluster/readahead"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Disk lets a node wait for the disk before it locks a partition. engine.Warmer implements it.

@@ -6,14 +6,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/clock/hlc"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/cluster/internal/recovery"
-	"github.com/rondokv/rondo/cluster/internal/trail"
-	"github.com/rondokv/rondo/cluster/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/trail"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Receipt says that a primary has stored a write, and what it replied.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // gatedCommit becomes durable when it is closed.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // skimFunc is Options.Skim.

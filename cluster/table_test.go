@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestPartitionTableCoversAllSlots(t *testing.T) {

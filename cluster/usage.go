@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Usage is a node's use of its machine. Package advise compares nodes by it. Unknown figures are 0.

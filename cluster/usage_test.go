@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/view/ask"
 )
 
 func TestUsageSurvivesItsBytes(t *testing.T) {

@@ -134,7 +134,7 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			continue // the same: TestClusterReplicaAddress
 		}
 		if s.Name == "backup.continuous" || s.Name == "backup.schedule" || s.Name == "backup.keep" {
-			continue // the same: TestContinuousBackupIsChecked in internal/node
+			continue // the same: TestContinuousBackupIsChecked in node
 		}
 		if s.Group == groupTier {
 			continue // the same: TestTierSettingsGoTogether

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/rondokv/rondo/embedded/internal/inprocess"
+	"github.com/rondokv/rondo/node/inprocess"
 )
 
 // Config describes a node.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/embedded"
-	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/test/harness"
 )
 
 type settings = map[string]string

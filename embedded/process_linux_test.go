@@ -22,11 +22,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rondokv/rondo/admin/usage"
 	"github.com/rondokv/rondo/embedded"
 	"github.com/rondokv/rondo/embedded/rondotest"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/admin/usage"
-	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/test/harness"
 )
 
 // These tests look at the whole process, so no test of this package is parallel.

@@ -12,9 +12,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/rondokv/rondo/bench/proc"
-	"github.com/rondokv/rondo/embedded/internal/inprocess"
+	"github.com/rondokv/rondo/internal/proc"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/node/inprocess"
 )
 
 // heldLog holds a starting node at its warning about recover-access, which comes after its links and before its server.

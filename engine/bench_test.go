@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/layout"
 )
 
 func benchRow(n int, r *rand.Rand) []byte {

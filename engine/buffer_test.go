@@ -18,11 +18,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/internal/writebuffer"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/layout"
+	"github.com/rondokv/rondo/engine/writebuffer"
+	"github.com/rondokv/rondo/test/enginetest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // twin is a store and a map with the same rows. Keys 0-39 are of key rows, 40-59 of elements.

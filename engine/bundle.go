@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/object"
 )
 
 // A batch with bundles may have more rows than fit into memory. It becomes many small batches, and a redo record makes it atomic:

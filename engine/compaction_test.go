@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/tier"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/tier"
+	"github.com/rondokv/rondo/test/enginetest"
 )
 
 func noError(t *testing.T, err error) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/layout"
+	"github.com/rondokv/rondo/test/enginetest"
 )
 
 // String names subtests.

@@ -11,11 +11,11 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/internal/damage"
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/internal/writebuffer"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/damage"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/writebuffer"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/rondokv/rondo/engine/internal/damage"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/damage"
 )
 
 // Scrub reads all tables and compares their blocks with their checksums, at most rate bytes a second; 0 for no bound. found gets the spans of keys

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/pinned"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/internal/machine/throttle"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/enginetest"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 // TestDiskFull fills a small file system for real.

@@ -8,7 +8,7 @@
 //   - After one failed write or fsync nothing is acknowledged any more, and no fsync is repeated.
 //   - A row that cannot be read is ErrQuarantined or ErrUnreachable, never absent. Damage in a log, manifest or table is reported, never taken for
 //     its end.
-//   - Data rows and side rows go through a buffer before Pebble has them in order (package internal/writebuffer).
+//   - Data rows and side rows go through a buffer before Pebble has them in order (package writebuffer).
 //   - The row cache holds only rows that Get would read. Callers serialize Get, Apply and DropRange of one key.
 //
 // The directory:
@@ -46,7 +46,7 @@
 // FlattenStaircases and UpgradeTables start manual compactions; others remove old logs and take in new tables; with a tier,
 // its mover and the Gate run too. docs/design/storage.md gives the reasons.
 //
-// The parts of a Store are the internal packages writebuffer, compaction and damage, which share the definitions of package layout.
+// The parts of a Store are the packages writebuffer, compaction and damage, which share the definitions of package layout.
 // Package upgrade lists the store formats, and has their migrations.
 // Package logfs is the file system below Pebble, package verify checks its files, and package lookup reads single rows from them.
 //

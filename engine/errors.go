@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/internal/damage"
-	"github.com/rondokv/rondo/engine/internal/writebuffer"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/writebuffer"
 )
 
 // Errors that a caller tells apart.

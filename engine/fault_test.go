@@ -19,9 +19,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/enginetest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func put(t testing.TB, s *Store, n int, payload string) {

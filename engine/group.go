@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/object"
 )
 
 // commitGroup makes writes durable together. Their records wait in the log writer's memory, or in the pending log of the write buffer. The first goroutine

@@ -8,12 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/lookup"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
-	"github.com/rondokv/rondo/internal/stdx/invariants"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/layout"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // expiringRow returns the key row of a string of 1,000 bytes. At 0 it does not expire.

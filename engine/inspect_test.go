@@ -15,12 +15,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/damage"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/damage"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/test/enginetest"
 )
 
 // crashFS keeps what two crashes would leave at every moment at which a name changes: of the machine, and of the process.

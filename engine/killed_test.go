@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/enginetest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 const childVar = "ENGINE_TEST_CHILD"

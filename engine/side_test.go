@@ -9,11 +9,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/layout"
+	"github.com/rondokv/rondo/test/enginetest"
+	"github.com/rondokv/rondo/test/memstore"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func listRows(t *testing.T, from object.Rows, lo, hi []byte) (all []string) {

@@ -11,20 +11,20 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/internal/damage"
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/internal/logfilter"
-	"github.com/rondokv/rondo/engine/internal/writebuffer"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/damage"
+	"github.com/rondokv/rondo/engine/layout"
+	"github.com/rondokv/rondo/engine/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
-	"github.com/rondokv/rondo/engine/object"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
-	"github.com/rondokv/rondo/engine/sys"
+	"github.com/rondokv/rondo/engine/writebuffer"
 	"github.com/rondokv/rondo/internal/stdx/loglimit"
 	"github.com/rondokv/rondo/internal/stdx/pinned"
 	"github.com/rondokv/rondo/internal/stdx/recent"
+	"github.com/rondokv/rondo/internal/sys"
 )
 
 // Store is an ordered map of rows on Pebble. All methods may be called concurrently, with one exception that callers keep

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/lookup"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/test/enginetest"
 )
 
 // A row that has left the write buffer is read without Pebble's block cache, and never in a former version.

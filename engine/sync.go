@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/rondokv/rondo/engine/internal/damage"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/engine/damage"
+	"github.com/rondokv/rondo/engine/layout"
 )
 
 // Sync makes everything durable that was applied before the call, under every policy, and records it with the high-water mark.

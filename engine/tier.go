@@ -14,14 +14,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/internal/blockkeys"
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/internal/damage"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/blockkeys"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/damage"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/engine/tier"
 	"github.com/rondokv/rondo/engine/verify"
-	"github.com/rondokv/rondo/internal/tier"
 )
 
 // TierOf returns the storage tier of a store, or nil. The store runs and closes it.

@@ -18,14 +18,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/internal/layout"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/tier"
-	"github.com/rondokv/rondo/internal/tier/tiertest"
+	"github.com/rondokv/rondo/engine/tier"
+	"github.com/rondokv/rondo/test/testseed"
+	"github.com/rondokv/rondo/test/tiertest"
 )
 
 // watchedObjects counts the reads of tables, and lets a test change their results.

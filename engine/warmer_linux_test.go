@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/rondokv/rondo/engine/enginetest"
+	"github.com/rondokv/rondo/test/enginetest"
 )
 
 func evictTables(t *testing.T, dir string) {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/internal/writebuffer"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/engine/writebuffer"
 )
 
 // Apply makes the writes visible in one step and queues them for the log; Wait of the Commit returns when they are as

@@ -15,11 +15,11 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/enginetest"
-	"github.com/rondokv/rondo/engine/internal/compaction"
-	"github.com/rondokv/rondo/engine/internal/layout"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/compaction"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/rowcache"
+	"github.com/rondokv/rondo/test/enginetest"
 )
 
 // stepCase is a write, and the rows that were acknowledged before it.

@@ -47,7 +47,7 @@
 //
 // [Lookup] finds the facts of a [Command]: arity, flags, key positions,
 // arguments. Those of Redis's commands, served by Rondo or not, are in
-// table_gen.go, printed by internal/tablegen from a running redis-server 7.0.15.
+// table_gen.go, printed by tool/tablegen from a running redis-server 7.0.15.
 // Those of later versions and of Rondo's own commands are written by hand in
 // later.go and rondo.go. The sentences of COMMAND DOCS and HELP are Rondo's own,
 // in texts.txt. Which commands are served is said by the tables of packages

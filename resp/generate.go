@@ -1,3 +1,3 @@
 package resp
 
-//go:generate go run ./internal/tablegen -server redis-server -out .
+//go:generate go run ../tool/tablegen -server redis-server -out .

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/test/testenv"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func TestMatch(t *testing.T) {

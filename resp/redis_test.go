@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 // realRedis is a connection to a redis-server 7.0.15 that the test started.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // TestRowsAndDocsEqualRedis compares COMMAND INFO and COMMAND DOCS of every

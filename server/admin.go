@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/rondokv/rondo/internal/machine/profile"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/profile"
 )
 
 // newAdminServer returns the HTTP server for people and programs that watch the node: /metrics, /healthz and /readyz. On loopback

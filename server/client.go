@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/quota"
 )
 
 func clientID(s *session, _ *resp.Command, _ [][]byte) resp.Value { return resp.Int(s.id) }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/quota"
 )
 
 // replyForecast is the expected size of a command's next reply, in bytes. It is 0 until the command is part of a chunk with large

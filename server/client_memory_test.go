@@ -9,8 +9,8 @@ import (
 
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/quota"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/server/quota"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 func memoryServer(t *testing.T, total, ceiling int64) *servertest.Server {

@@ -2,11 +2,11 @@ package server
 
 import (
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/oldmap"
+	"github.com/rondokv/rondo/server/routing/oldmap"
+	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/stats"
-	"github.com/rondokv/rondo/server/topology"
 )
 
 // onRing wraps a handler, so that it is answered only on the ports for cluster clients.

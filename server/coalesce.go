@@ -3,10 +3,10 @@ package server
 import (
 	"bytes"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/quota"
 )
 
 // coalesce runs the first commands of a batch as one executor.Group if they write the same key. It returns how many it has taken.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/monitor"
 )
 
 // configGet returns every setting that matches at least one of the patterns.

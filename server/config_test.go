@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // settingsTable is a ConfigTable with three settings.

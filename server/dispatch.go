@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/internal/machine/throttle"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
 )

@@ -14,8 +14,8 @@
 //
 // # Operations on keys
 //
-// A session parses a command on keys, checks its rights and its slot, and hands it to the connection's executor (server/internal/executor).
-// The executor chooses the path with internal/route, and starts the operation at the node. The session keeps the order of the replies,
+// A session parses a command on keys, checks its rights and its slot, and hands it to the connection's executor (server/executor).
+// The executor chooses the path with cluster/route, and starts the operation at the node. The session keeps the order of the replies,
 // counts the commands, and does the waiting of blocking commands.
 //
 // # Levels
@@ -64,12 +64,12 @@
 //
 // # Pushes
 //
-// Three packages under internal send clients messages that are not replies: push (Pub/Sub and keyspace notifications), tracking
+// Three packages send clients messages that are not replies: push (Pub/Sub and keyspace notifications), tracking
 // (CLIENT TRACKING) and monitor (MONITOR). Each session has a push.Outbox, which keeps these messages and the replies apart.
 //
 // # Reports
 //
-// Commands add to the counts of internal/counter. Package internal/info turns them into INFO and the Prometheus metrics.
+// Commands add to the counts of package counter. Package info turns them into INFO and the Prometheus metrics.
 //
 // # Limits
 //

@@ -7,8 +7,8 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/monitor"
 )
 
 // Serve implements conn.Handler: it runs the commands of a batch and writes their replies. A panic ends this connection only.

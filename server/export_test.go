@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/admission"
-	"github.com/rondokv/rondo/server/internal/info"
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/info"
+	"github.com/rondokv/rondo/server/quota"
 	"github.com/rondokv/rondo/server/stats"
 )
 

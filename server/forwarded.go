@@ -2,10 +2,10 @@ package server
 
 import (
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/script"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/executor"
 )
 
 // A pop takes time, in a cluster several round trips, and its client may close the connection meanwhile. The node then gives back what the

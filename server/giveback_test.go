@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // takeHook holds a function that runs once, when the next blocking command has taken something and has not replied yet.

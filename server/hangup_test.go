@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // sessionOf returns the server's session of a client.

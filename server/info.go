@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/info"
+	"github.com/rondokv/rondo/server/info"
 )
 
 // infoCommand is INFO [section ...].

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server/internal/info"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server/info"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // avg_ttl follows the mean of the keys that expire, separately for each database.

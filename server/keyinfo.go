@@ -5,9 +5,9 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/routing/topology"
 )
 
 // keyInfoCommand is KEYINFO key. For each replica it shows the fields of the key and how far they are behind those of the others,

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/oldmap"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/routing/oldmap"
 )
 
 const databases = object.DBCount

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/evict"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/stats"

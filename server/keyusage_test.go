@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // useCases say which commands are a use of the string K or the set S. The answers are those of Redis's OBJECT FREQ.

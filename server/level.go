@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/prefix"
-	"github.com/rondokv/rondo/internal/route/order"
+	"github.com/rondokv/rondo/cluster/route/order"
+	"github.com/rondokv/rondo/datatype/prefix"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/executor"
 )
 
 // KeyspaceRule sets the consistency levels of keys that begin with Prefix. It applies if neither the operation nor its connection

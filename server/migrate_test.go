@@ -10,8 +10,8 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/monitor"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/server/monitor"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // migrateTo returns the arguments of a MIGRATE into database 0.

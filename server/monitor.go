@@ -3,7 +3,7 @@ package server
 import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/monitor"
 )
 
 // monitorCommand is MONITOR. After its reply the connection gets every command that the server runs, except those for

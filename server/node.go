@@ -4,15 +4,15 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/operation/turn"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/cluster/turn"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/outbox"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/info"
-	"github.com/rondokv/rondo/server/internal/tracking"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/info"
+	"github.com/rondokv/rondo/server/tracking"
 )
 
 // Node is what the server needs of a cluster's node. Its methods may be called concurrently. See cluster.Node for the contracts.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // hotCounts returns the commands and the writes of each hot key, as multiples of the commands of the key unit. The node's sampling must be exact.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server/internal/oldmap"
-	"github.com/rondokv/rondo/server/internal/redirect"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server/routing/oldmap"
+	"github.com/rondokv/rondo/server/routing/redirect"
+	"github.com/rondokv/rondo/server/routing/topology"
 )
 
 // ledgerWait is how long a command waits for the ledgers of the other primaries.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // revive ends kill.

@@ -10,15 +10,15 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
-	"github.com/rondokv/rondo/cluster/evict"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/script"
-	"github.com/rondokv/rondo/server/topology"
 )
 
 // Options are the parameters of New. Node, Keys, Topology and at least one of Cluster and Forward must be set.

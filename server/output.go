@@ -11,13 +11,13 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/push"
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/push"
+	"github.com/rondokv/rondo/server/quota"
 )
 
 // directBulk is the length from which a string is written directly, without a copy in the buffer.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // A long reply is written piece by piece, in the same form as a short one.

@@ -1,12 +1,12 @@
 package server
 
 import (
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/internal/prefetch"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/counter"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/counter"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/quota"
 )
 
 // pipeline is the batch that a session works on: started operations, and replies that wait for them, in the order of the

@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/oldmap"
-	"github.com/rondokv/rondo/server/internal/push"
+	"github.com/rondokv/rondo/server/push"
+	"github.com/rondokv/rondo/server/routing/oldmap"
 )
 
 func pubsubRows() []row {

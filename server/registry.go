@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/server/internal/info"
-	"github.com/rondokv/rondo/server/internal/push"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/info"
+	"github.com/rondokv/rondo/server/push"
+	"github.com/rondokv/rondo/server/routing/topology"
 )
 
 // sessionSet holds the open connections.

@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/info"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/info"
+	"github.com/rondokv/rondo/server/routing/topology"
 )
 
 // role is what a port tells its clients that the node is. Nodes have no roles, so a port keeps its role, except for a TrackedListener.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/redirect"
+	"github.com/rondokv/rondo/server/routing/redirect"
 )
 
 // turn sets the connection's mode. Connections to the cluster port are in cluster mode, with two exceptions: on a node that is

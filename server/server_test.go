@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/admission"
-	"github.com/rondokv/rondo/server/internal/servertest"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }

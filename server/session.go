@@ -7,17 +7,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/conn"
+	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/export"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/internal/monitor"
-	"github.com/rondokv/rondo/server/internal/oldmap"
-	"github.com/rondokv/rondo/server/internal/quota"
-	"github.com/rondokv/rondo/server/internal/redirect"
-	"github.com/rondokv/rondo/server/internal/tracking"
+	"github.com/rondokv/rondo/server/monitor"
+	"github.com/rondokv/rondo/server/quota"
+	"github.com/rondokv/rondo/server/routing/oldmap"
+	"github.com/rondokv/rondo/server/routing/redirect"
+	"github.com/rondokv/rondo/server/tracking"
 )
 
 // mode is how a connection is served: like one to a node of a Redis Cluster, or like one to a single Redis. Each listener has a

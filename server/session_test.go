@@ -12,7 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // serveAndOverwrite serves one batch. If its input may be used again, it overwrites the arguments as the next batch would.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/monitor"
+	"github.com/rondokv/rondo/server/monitor"
 	"github.com/rondokv/rondo/server/stats"
 )
 

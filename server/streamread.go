@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/turn"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/cluster/operation/turn"
+	"github.com/rondokv/rondo/cluster/route"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/executor"
+	"github.com/rondokv/rondo/server/executor"
 )
 
 // streamRows are the rows that the commands on streams have in this package.

@@ -9,12 +9,12 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/consistency"
+	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/export"
-	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // maxExports is how many exports a node runs at the same time. Each takes a processor, and disk space for its largest key.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/export"
-	"github.com/rondokv/rondo/server/internal/executor"
 )
 
 // row is one command that is not an operation on keys. It says what runs the command, or why it is refused. Commands on keys have

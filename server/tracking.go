@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/tracking"
+	"github.com/rondokv/rondo/server/tracking"
 )
 
 func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {

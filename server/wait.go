@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/routing/topology"
 )
 
 // LogSyncer syncs a node's log for WAITAOF. Calls that wait at the same time share one sync.

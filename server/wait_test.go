@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server/internal/executor"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/routing/topology"
 )
 
 // Three replicas are in this datacenter, and three in another. A node is synced (s), has restarted (r), has not synced and was heard from

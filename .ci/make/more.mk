@@ -3,13 +3,13 @@
 ##@ Further checks
 
 sim: ## simulate SEEDS (2000) clusters with faults, from SEED (1) on
-	$(CHECK) $(GO) run ./internal/tool/sim -seeds $(or $(SEEDS),2000) -seed $(or $(SEED),1) $(ARGS)
+	$(CHECK) $(GO) run ./tool/sim -seeds $(or $(SEEDS),2000) -seed $(or $(SEED),1) $(ARGS)
 
 whole: ## run SEEDS (20) clusters of whole nodes with faults, from SEED (1) on
 	SEED=$(or $(SEED),1) SEEDS=$(or $(SEEDS),20) .ci/whole -timeout 0 -run '^TestSeeds$$' $(ARGS)
 
 mutants: ## break the code on purpose; the tests must notice (ARGS)
-	$(CHECK) $(GO) run ./internal/tool/mutants $(ARGS)
+	$(CHECK) $(GO) run ./tool/mutants $(ARGS)
 
 race: ## the unit tests under the race detector (PACKAGES)
 	.ci/gotest -race -timeout 3h $(or $(PACKAGES),./...)
@@ -33,7 +33,7 @@ manifest: tools-helm ## write the Kubernetes manifest from the Helm chart
 	$(CHECK) text=$$(deploy/helm/manifest) && printf '%s\n' "$$text" >deploy/kubernetes/rondo.yaml
 
 budgets: ## write the budgets of the workloads anew, 15% above their counts
-	$(CHECK) $(GO) test -vet=off ./bench/internal/workload -run TestBudgets -rewrite
+	$(CHECK) $(GO) test -vet=off ./bench/workload -run TestBudgets -rewrite
 
 tools-%:
 	@.ci/tools $*

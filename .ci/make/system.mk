@@ -1,5 +1,5 @@
 # The suites of `make system NAME=...`. Each suite is also a target.
-# ARGS goes to go test. `go doc ./internal/test/<package>` lists the variables of a package.
+# ARGS goes to go test. `go doc ./test/<package>` lists the variables of a package.
 
 system  = .ci/system $1 $(if $2,-run '$2') $(ARGS)
 measure = ASSERTIONS=off $(system)
@@ -13,7 +13,7 @@ acl: tools-test tools-servers ## compare users and permissions with Redis
 audit: ## remove a row from one replica, which an audit must repair
 	$(call system,crash,TestAudit)
 backups: tools-seaweedfs ## back up under load, kills and damage; installs SeaweedFS
-	.ci/gotest -tags blackbox ./internal/backup/repository && $(call system,backups)
+	.ci/gotest -tags blackbox ./backup/repository && $(call system,backups)
 certs: ## run the manual's recipes for a cluster and its certificates
 	$(call system,manual,TestCluster|TestLifeOf)
 chaos: tools-test ## faults of machines and networks, in their short forms
@@ -67,7 +67,7 @@ siblings: ## check keys that keep siblings, also after a network split
 split: tools-test ## check merges after a network split
 	$(call system,chaos,TestSplit)
 tiers: tools-seaweedfs ## tiered storage under kills and outages; installs SeaweedFS
-	.ci/gotest -tags blackbox ./internal/tier/location && $(call system,tiers)
+	.ci/gotest -tags blackbox ./node/location && $(call system,tiers)
 tracking: tools-test ## check client-side caches under faults (TIME=10m)
 	TRACKING=$(or $(TIME),10m) $(call system,chaos,TestTracking)
 transactions: tools-test ## check transactions under faults (TRANSACTIONS=15m)
@@ -96,7 +96,7 @@ growth: ## measure a node while its number of keys grows
 kubernetes: tools-kubernetes ## scale, restart and upgrade under load on a real Kubernetes (root, cgroup v1)
 	REQUIRE_TOOLS=1 ASSERTIONS=off .ci/system kubernetes -parallel 4 $(ARGS)
 large-cluster: ## 100 whole nodes (NODES) in virtual time: faults, changes, and costs beside 30 nodes (5 GB)
-	NODES=$(or $(NODES),100) GOGC=100 VERBOSE=1 .ci/gotest -count=1 -timeout 0 ./internal/test/whole -run TestLarge $(ARGS)
+	NODES=$(or $(NODES),100) GOGC=100 VERBOSE=1 .ci/gotest -count=1 -timeout 0 ./test/whole -run TestLarge $(ARGS)
 large-nodes: ## measure background work and joins on large nodes
 	$(call measure,scale,TestWorkFollowsChanges|TestLargePartition|TestLoadResumes|TestJoinCost)
 messages: ## compare each command's messages on 3 and on 24 nodes

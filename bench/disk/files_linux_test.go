@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/bench/proc"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/internal/proc"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 func TestDataSizeOmitsTheArchive(t *testing.T) {

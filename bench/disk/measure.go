@@ -9,7 +9,7 @@ import (
 	"os/exec"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/bench/internal/budget"
+	"github.com/rondokv/rondo/bench/budget"
 )
 
 // Check returns an error if the run cannot start: an option is wrong, a program is missing, a cgroup cannot be created, or the

@@ -10,8 +10,8 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/proc"
 	"github.com/rondokv/rondo/bench/raw"
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // progressEvery is how often a long cell reports how far it is.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/bench/internal/budget"
+	"github.com/rondokv/rondo/bench/budget"
 	"github.com/rondokv/rondo/bench/load"
 )
 

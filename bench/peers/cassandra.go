@@ -15,7 +15,7 @@ import (
 
 	"github.com/gocql/gocql"
 
-	"github.com/rondokv/rondo/internal/tool/rival"
+	"github.com/rondokv/rondo/bench/rival"
 )
 
 // cassandraWarmUp is long, because three JIT compilers share the cores with the load.

@@ -10,7 +10,7 @@ import (
 	etcd "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/rondokv/rondo/internal/tool/rival"
+	"github.com/rondokv/rondo/bench/rival"
 )
 
 func etcdSystem(tools string) system {

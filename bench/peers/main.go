@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/internal/tool/benchreport"
-	"github.com/rondokv/rondo/internal/tool/rival"
+	"github.com/rondokv/rondo/bench/benchreport"
+	"github.com/rondokv/rondo/bench/rival"
 )
 
 type config struct {

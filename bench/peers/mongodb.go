@@ -13,7 +13,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo/readconcern"
 	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
-	"github.com/rondokv/rondo/internal/tool/rival"
+	"github.com/rondokv/rondo/bench/rival"
 )
 
 const replicaSet = "peers"

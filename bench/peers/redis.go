@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/rondokv/rondo/internal/tool/rival"
+	"github.com/rondokv/rondo/bench/rival"
 )
 
 const sentinelGroup = "peers"

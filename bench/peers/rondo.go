@@ -9,8 +9,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/rondokv/rondo/internal/tool/benchreport"
-	"github.com/rondokv/rondo/internal/tool/rival"
+	"github.com/rondokv/rondo/bench/benchreport"
+	"github.com/rondokv/rondo/bench/rival"
 )
 
 func rondoSystem(program, commit string) system {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func testRNG() *rand.Rand { return rand.New(rand.NewPCG(7, 11)) }

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/test/testenv"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func wantShort(t *testing.T, err error, want QuorumError) {

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // ErrMalformed reports a stored catalog or a message that cannot be decoded.

@@ -1,12 +1,12 @@
 package dynamo
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/repair"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -15,7 +15,7 @@ import (
 
 // A driver needs these names of the internal packages. Their fields are described where they are declared:
 //
-//	go doc ./cluster/dynamo/internal/request Request
+//	go doc ./cluster/dynamo/request Request
 
 // The node that a partition runs on.
 type (

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/dynamo/eval"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/outbox"
-	"github.com/rondokv/rondo/internal/route/progress"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/progress"
 )
 
 // runAlone runs an operation of a partition that has one replica, this node.

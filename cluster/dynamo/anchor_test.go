@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/rows"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/stream"
 )
 
 // However the rows of a stream travel, no replica ever stores an entry without its writer row. The sender could lose its disk at that moment.

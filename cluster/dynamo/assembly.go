@@ -4,16 +4,16 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/dynamo/coord"
+	"github.com/rondokv/rondo/cluster/dynamo/eval"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Assembly evaluates an operation on keys that the primaries of several slots have lent, by the rules of an evaluation in a partition.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/internal/audit"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/wire/audit"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // auditStage is three owners whose audit takes several ranges.

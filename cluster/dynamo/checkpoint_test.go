@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/rollback"
+	"github.com/rondokv/rondo/cluster/ring/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // checkpointLog is Checkpoints that are synced at once.

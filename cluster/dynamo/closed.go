@@ -3,12 +3,12 @@ package dynamo
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/dynamo/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A partition is closed until it has read its stored state. It does not know its flushes, watermarks or promises then, so it reads and stores

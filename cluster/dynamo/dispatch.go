@@ -1,14 +1,14 @@
 package dynamo
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/dynamo/coord"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/cluster/route"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // dispatcher chooses the node that runs a request. At this node, the request then runs alone, as a plain operation or as a transaction.

@@ -37,7 +37,7 @@
 //
 // # The parts
 //
-// This package and internal/coord are the coordinator and the replica of the Dynamo paper (DeCandia et al., SOSP 2007):
+// This package and package coord are the coordinator and the replica of the Dynamo paper (DeCandia et al., SOSP 2007):
 //
 //	section  subject                                                    file
 //	4.5      the first live node of the preference list coordinates     dispatch.go, forward.go, permission.go
@@ -49,7 +49,7 @@
 //	5        read repair                                                coord/lagging.go
 //	4.9      operations that are under way when the ring changes        coord/switch.go
 //
-// Partition has the entry points (step.go, upkeep.go), and passes each input to a role. All other roles are packages under internal/.
+// Partition has the entry points (step.go, upkeep.go), and passes each input to a role. All other roles are packages in this folder.
 // None of them knows Partition, and each asks for what it needs through interfaces that it declares:
 //
 //	package   job                                                       imports, beside local

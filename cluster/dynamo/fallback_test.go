@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A SLOPPY read at a fallback that holds no hint for the key says "absent": of other fallbacks only those that hold one

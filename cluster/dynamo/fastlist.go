@@ -1,11 +1,11 @@
 package dynamo
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/invariants"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // fastList has the operations that a FastPath has under way in one partition, oldest first.

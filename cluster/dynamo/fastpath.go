@@ -1,15 +1,15 @@
 package dynamo
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/invariants"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // FastPath runs plain reads and overwrites of one small key at QUORUM without steps, while their partition is calm. It sends the same

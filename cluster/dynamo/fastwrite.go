@@ -4,16 +4,16 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/eval"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/timing"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/coord"
+	"github.com/rondokv/rondo/cluster/dynamo/eval"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // fastWrite is a tentative write that its primary has offered. The primary stores it at the first ack. It ends when it is answered, and all

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // forwarder sends operations to the nodes that are to run them and waits for the replies. It also accepts the operations that peers forward.

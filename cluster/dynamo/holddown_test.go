@@ -3,7 +3,7 @@ package dynamo
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A restart opens all entries again. They would lock their keys at that replica until its hold-down ends.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/internal/journal"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/rows/journal"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // journalStage is a cluster of the owners a, b and c, and the fallback d.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // TestLossLosesNothing is TestMovesLoseNothing with owners that lose rows, one at a time: what a majority had acked is still there, and no read goes

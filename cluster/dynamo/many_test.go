@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // TestNumberWhileOneWasAway: c has missed hundreds of changes of a hash. Who asks for the number of its fields, at any node, gets it without all

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/internal/audit"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/cluster/wire/audit"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // No message about a move may end the process: answers to nothing, of others, with rows of other ranges, cut short or made up.

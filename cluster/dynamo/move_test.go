@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // TestMovesLoseNothing moves a partition about among random operations and faults, with the barriers that the epochs promise. What

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // steppedScene plays the coordinator of t1, which has the key k. The replicas are a, b and c, and a has a ballot.

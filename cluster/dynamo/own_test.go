@@ -3,7 +3,7 @@ package dynamo
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A follower stores the rows of an entry before its leader does, and a read at the leader merges them. The commit then brings

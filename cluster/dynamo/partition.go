@@ -4,18 +4,18 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/coord"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/repair"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/transfer"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/txn"
-	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/dynamo/coord"
+	"github.com/rondokv/rondo/cluster/dynamo/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/register"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // Partition is the core of one partition on one node. It has the entry points, and passes each input to the role that handles it: see

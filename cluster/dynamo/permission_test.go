@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // linked returns what leaves of what a step sends: in these tests there is no link to a node that is taken for dead, and so nobody waits for

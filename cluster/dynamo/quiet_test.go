@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // TestNothingIsLeft runs thousands of random operations among random faults, heals, and looks for what was left: operations,

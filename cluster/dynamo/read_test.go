@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // What a replica answers late is not looked at: linger empties op.reads, and takeRows goes by its length. repairLate then

@@ -3,15 +3,15 @@ package dynamo
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/hint"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/internal/inventory"
+	"github.com/rondokv/rondo/cluster/dynamo/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Ready is what a step asks of its driver, in this order:

@@ -3,10 +3,10 @@ package dynamo
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route"
+	"github.com/rondokv/rondo/cluster/route"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // The partition follows a route that fits, and asks route.Choose for every other request.

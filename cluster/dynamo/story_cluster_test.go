@@ -7,16 +7,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/cluster/hlc"
+	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // storyEpochMillis is the wall clock's reading, in ms, at which every story begins: it is printed as 0.

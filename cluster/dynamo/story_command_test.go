@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/cluster/sickness"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // The commands of a story, one a line. Nodes are a, b, c ... in the order of the preference list, fallbacks behind.

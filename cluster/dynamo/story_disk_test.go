@@ -3,8 +3,8 @@ package dynamo
 import (
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/register"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/dynamo/register"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 type storyDisks struct{ a *actor }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // storyFast offers the inputs of a story to a FastPath, and is its driver. A nil storyFast offers nothing.

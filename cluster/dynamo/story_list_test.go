@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // addList names the elements that a verb of lists looks at: a push none, LLEN their number, POP the first, and all other verbs all.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // storyOp is an operation of a story: one verb of Redis's, or several in a MULTI.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster/register"
+	"github.com/rondokv/rondo/cluster/dynamo/register"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // print writes what a visit did, as one line: who, what came in, what came of it.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/internal/route"
 )
 
 // atomic returns Request.Atomic as the server sets it: see package route.

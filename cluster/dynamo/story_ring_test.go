@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // The commands of rings that change. The other partitions stay where they are, unless N changes.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/repair"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 )
 
 // storyLifetime makes a cache of the keys that begin with "cache".

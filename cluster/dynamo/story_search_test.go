@@ -3,8 +3,8 @@ package dynamo
 import (
 	"fmt"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/stream"
 )
 
 // addSearch sets the first read set of HBUMP and XADD. HBUMP is an HINCRBY that names its field only when it runs, as a script does.

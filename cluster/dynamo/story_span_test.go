@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // The commands of transactions over several slots. The story plays the coordinator and span.Resolve for one slot, and the other slots are left out.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // TestSwitchesEndNothing has operations under way at every point of a planned change: all nodes live, no message is lost, and each

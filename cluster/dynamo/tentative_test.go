@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // b's clock is ahead, and b and c have its value. Both refuse a's SET as shadowed, and b's value reaches a before their answers do.

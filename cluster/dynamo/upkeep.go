@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Hinted returns whom hints may be kept for here.

@@ -1,9 +1,9 @@
 package dynamo
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo/internal/inflight"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/local"
-	"github.com/rondokv/rondo/cluster/dynamo/internal/request"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 )
 
 // memory is what a partition needs from the beginning of a step to its Release. Nothing in it says anything to a later step.

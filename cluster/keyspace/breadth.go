@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/rondokv/rondo/engine/object"
+import "github.com/rondokv/rondo/datatype/object"
 
 // breadth says which slots a node's SCAN lists for a cluster client, besides those of which the node is the primary when all nodes are
 // healthy. A value other than the constants adds the slots of the nodes for which breadthOf returns it.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A census asks again for the slots that differ, after pauses that grow fourfold from firstPause to lastPause.

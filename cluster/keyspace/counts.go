@@ -4,8 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // ErrCounting says that the exact number of keys is not known yet after an upgrade, a restore or damage. Its text is the reply to the client,

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"sort"
 
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // gaps are the slots that an extent leaves out. The ranges are in ascending order, and do not overlap.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // errNotNow says that a replica's rows must not count for a question, but may count for a later one.

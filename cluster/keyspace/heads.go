@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"errors"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A key with a long string has a head, which has all that a listing needs. Any head may be missing, so the heads of a slot replace its rows

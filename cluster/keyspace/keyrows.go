@@ -3,7 +3,7 @@ package keyspace
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Scanner is a store of rows.

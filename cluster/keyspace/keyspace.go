@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/cluster/sickness"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Scope says which slots an operation on the keyspace covers. On a standalone node all scopes are the same.

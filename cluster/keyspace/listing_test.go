@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // The names of these tests are a letter and a number. The letter h puts all keys into one slot, so that its pages end at different keys.

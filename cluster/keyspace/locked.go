@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/rondokv/rondo/engine/object"
+import "github.com/rondokv/rondo/datatype/object"
 
 // Locked is the object.Keyspace of an operation that holds the mutexes of all partitions of a standalone node. The operation itself waits until
 // the rows that it has seen are durable.

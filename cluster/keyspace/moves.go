@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // moves has a byte for each partition, which is 1 if its usual primary has changed, in the cluster or in a datacenter. It is immutable.

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"math"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // extent asks for about count keys of a database from a cursor on, up to slot end, which is excluded.

@@ -7,10 +7,10 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Client is the connection for which a Reader works. Its methods are called on the goroutine that calls the Reader.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // ClientMap says which primaries a cluster client will ask. The zero value is for a client that asks all primaries.

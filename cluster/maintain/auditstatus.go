@@ -3,8 +3,8 @@ package maintain
 import (
 	"encoding/json"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Audit is the state of the audits on one node. The totals count from the node's start.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/backoff"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/backoff"
 )
 
 // catchUpEvery is how often a node looks for replicas that lack writes of which it keeps no hints.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestCatchUpBacksOff(t *testing.T) {

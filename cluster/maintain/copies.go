@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // What a node says of the copies of each partition.

@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
+	"github.com/rondokv/rondo/cluster/clock/hlc"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/cluster/internal/bulkload"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/backoff"
+	"github.com/rondokv/rondo/cluster/maintain/bulkload"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/backoff"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

@@ -4,11 +4,11 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/internal/bulkload"
+	"github.com/rondokv/rondo/cluster/maintain/bulkload"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // maxSending is how many pages a node reads at once. Further questions are refused, so that loads leave handlers for other questions.

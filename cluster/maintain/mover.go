@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/cluster/internal/bulkload"
+	"github.com/rondokv/rondo/cluster/maintain/bulkload"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/cluster/ring/epoch"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/epoch"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/ring/epoch"
 )
 
 // A report that the keeper did not take is repeated. Otherwise no node would ever learn that a copy is done.

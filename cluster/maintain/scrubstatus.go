@@ -3,8 +3,8 @@ package maintain
 import (
 	"encoding/binary"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Scrub is what a node says of its scrubs.

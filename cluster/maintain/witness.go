@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/ask"
-	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/ring/founding"
 )
 
 func TestMemberOnAWildcardAnnouncesAnAddressThatItHas(t *testing.T) {

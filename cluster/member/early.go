@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // early keeps requests for a node that was just admitted and has no core yet. The other members know it as a member and do not

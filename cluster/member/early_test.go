@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestEarlyMessagesWaitForTheCore(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/founding"
-	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/peer"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/member/peer"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

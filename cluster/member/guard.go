@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/rollback"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/rollback"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // ErrRolledBack is the reason to stop a node that was started from an old copy of its data directory.

@@ -3,10 +3,10 @@ package member
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/cluster/sickness"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Layout is what clients are told of the ring.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Clients are not sent to the few nodes whose clocks are refused. If there are many such nodes, this node's own clock is wrong.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/founding"
-	"github.com/rondokv/rondo/cluster/gossip"
-	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/member/gossip"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // lineage returns what gossip announces of a cluster id; 0 for none. A recovered ring has a new lineage.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A node that was down must not advise to empty a member that has joined meanwhile. No node warns about a member that has just left.

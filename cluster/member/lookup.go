@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/internal/stdx/dial"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/cluster/ring/founding"
 )
 
 func TestOwnFounder(t *testing.T) {

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/founding"
-	"github.com/rondokv/rondo/cluster/gossip"
-	"github.com/rondokv/rondo/cluster/keeper"
-	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/member/gossip"
+	"github.com/rondokv/rondo/cluster/member/keeper"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

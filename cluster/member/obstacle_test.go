@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/founding"
-	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member/gossip"
+	"github.com/rondokv/rondo/cluster/ring/founding"
 )
 
 // A founder that gossip has met over TCP, and that answers no packet, is not reported as stopped.

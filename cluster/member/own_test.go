@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/gossip"
-	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/member/gossip"
+	"github.com/rondokv/rondo/cluster/member/peer"
 )
 
 func TestOwnNameFallsBackOnAnAddressOfTheMachine(t *testing.T) {

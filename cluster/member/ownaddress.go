@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // seedNamesFor limits the wait of OwnAddress for name servers. A resolver asks its second server after 5 seconds.

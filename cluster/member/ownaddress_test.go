@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/ring/founding"
 )
 
 // The machine's first interface is 10.0.2.15, which other machines may have too. Its second interface leads to 192.168.0.0/16.

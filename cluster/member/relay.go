@@ -4,9 +4,9 @@ import (
 	"context"
 	"log/slog"
 
-	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/ring/epoch"
 )
 
 // refresh updates links, clients, core and keeper to the newest view of gossip.

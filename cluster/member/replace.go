@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/gossip"
+	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // answersTo reports whether name refers to the node's id, its name or one of its addresses. REQUIRES: name is not empty.

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/founding"
-	"github.com/rondokv/rondo/cluster/gossip"
-	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/member/gossip"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Finder returns the gossip address of the node that has any port at addr, and the node's id unless addr is the gossip address itself.

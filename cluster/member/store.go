@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Store is what the node keeps of itself and of the ring on its disk. All calls may wait for the disk.

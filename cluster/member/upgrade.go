@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // levelState is the name in the store of the feature level that all members have reached.

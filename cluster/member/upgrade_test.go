@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/peer"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestStartBesideRefusedMembers(t *testing.T) {

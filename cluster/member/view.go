@@ -1,9 +1,9 @@
 package member
 
 import (
-	"github.com/rondokv/rondo/cluster/founding"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // RingView is the ring by which this node works, prepared for lookups. It never changes.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Topic is a kind of name that clients subscribe to. Values are permanent: append only.

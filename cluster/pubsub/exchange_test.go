@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // street is a ring of exchanges. Notices are delivered in order by one goroutine for each receiver, as links do.

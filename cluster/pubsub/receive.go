@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/codec"
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // Receive handles a notice of another node. It reports whether the notice was one of this package and made sense.

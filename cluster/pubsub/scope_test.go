@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // shardedStreet has slot i on three houses, from the index i+moves on. The channel "a" has slot 0, and so on.

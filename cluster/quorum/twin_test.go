@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // enough is the dumb twin: whether the nodes in set satisfy the requirement, by its words, with maps and lists and no masks.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/ring/internal/copyset"
+	"github.com/rondokv/rondo/cluster/ring/copyset"
 )
 
 // Copysets of whole partitions cannot meet every quota. A node may be so many percent above or below its share, before rounding.

@@ -47,7 +47,7 @@
 // as one unit is missing (Ford and Fulkerson, 1956). A last bounded search takes back moves along cycles. No table with these
 // quotas moves less than Proposal.Bound; with four racks or more and an uneven loss, no table may reach that bound.
 //
-// If Options.Peers is set and the cluster has at least 2N nodes, package internal/copyset makes the lists instead, for Build
+// If Options.Peers is set and the cluster has at least 2N nodes, package copyset makes the lists instead, for Build
 // and Rebuild. Its circles are a part of the document. Rebuild's paths then only correct a table that is too uneven.
 //
 // First positions are then balanced within the lists, by the same kind of paths. Lists are ordered so that neighbouring partitions

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // Operators know nodes by 16 hex digits.

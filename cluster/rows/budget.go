@@ -1,6 +1,6 @@
 package rows
 
-import "github.com/rondokv/rondo/engine/object"
+import "github.com/rondokv/rondo/datatype/object"
 
 // The memory of an element beside its sub and its value, in bytes.
 const (

@@ -3,8 +3,8 @@ package rows
 import (
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Bundling is the part of a Host that lets its batch hold the rows of a fill as bundles: see object.Bundler.

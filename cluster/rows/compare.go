@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Replicas must agree on what a run holds. So the coordinator finds in its own rows where the run ends, and asks the others for their digest of

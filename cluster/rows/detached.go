@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // DefaultStringBytes is the usual Options.StringBytes. Up to this length, a second row would cost about as much as a copy of the string.

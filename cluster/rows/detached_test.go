@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func detachingHost(t *testing.T, standalone bool) *testHost {

@@ -3,8 +3,8 @@ package rows
 import (
 	"bytes"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A queue leaves a tombstone for each popped element: in a cluster until it is purged, on a standalone node until the store has compacted it.

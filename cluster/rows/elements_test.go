@@ -3,8 +3,8 @@ package rows
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // In a cluster the rows of a deleted key stay on the disk. A whole load leaves them out, unless their kind has index rows.

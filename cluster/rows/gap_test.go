@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // numbered is a collection whose elements are numbers. Their names and their scores sort as the numbers do.

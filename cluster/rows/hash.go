@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
 	"github.com/rondokv/rondo/cluster/rows/draft"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A field expires without a write, so the number of fields in a key row may be out of date. Only an operation that asks for the number counts

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // The removal of an expired collection needs none of its elements. So it loads the key's head, if the packed elements may be in a storage

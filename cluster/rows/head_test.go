@@ -3,7 +3,7 @@ package rows
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestHeadIsLoadedOnlyForDeadElements(t *testing.T) {

@@ -1,6 +1,6 @@
 package rows
 
-import "github.com/rondokv/rondo/engine/object"
+import "github.com/rondokv/rondo/datatype/object"
 
 // index finds the elements of one data type by something other than their names. A type that is read only by name, or by runs of names,
 // needs none. Implementations have no state: it is in rows, or in the Store's caches.

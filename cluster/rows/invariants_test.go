@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/invariants/invariantstest"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/invariantstest"
 )
 
 // packedHash returns a store with a packed hash of two fields, and the state in which both are loaded and about to be stored again.

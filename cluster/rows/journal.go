@@ -1,6 +1,6 @@
 package rows
 
-import "github.com/rondokv/rondo/engine/object"
+import "github.com/rondokv/rondo/datatype/object"
 
 // Journal is the part of a Host that records which rows change. Put calls it after the rows are in the batch, except on a standalone node. Changes of
 // local fields are not reported. key is the row's engine key, and is valid during the call.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/invariants"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Load reads what rs asks for into keys, which has an empty state for each of rs.Keys. A row that cannot be read is an error, not an absent row.

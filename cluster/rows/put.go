@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/hll"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/stdx/invariants"
+	"github.com/rondokv/rondo/datatype/hll"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // Presence is what the counts of keys need to know of a key row.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // ranks is what a node remembers of one index by score, so that it needs not walk over it: where the first living member is, and, once a

@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A run (object.Run) is a range of neighbouring elements, such as the first ten of a list. This file loads runs, and records the range that

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Unwalked is the error of a Load with Scratch.MayWalk that needs a walk over all elements of a key. The driver takes a snapshot in the same

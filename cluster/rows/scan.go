@@ -3,7 +3,7 @@ package rows
 import (
 	"bytes"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Scan is Reader.Scan for rows of keys as other nodes know them: each element has a row of its own, also where the store has packed the

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // SkipGaps returns a snapshot whose scans jump over the known gaps of a long collection. It first looks for gaps at both ends, where a queue

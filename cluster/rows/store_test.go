@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // testHost is a partition with one replica. Like a log-structured store it keeps a trace of each removed row, and a scan pays for it.

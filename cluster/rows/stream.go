@@ -3,8 +3,8 @@ package rows
 import (
 	"bytes"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/stream"
 )
 
 // streamUpkeep wakes readers only for new entries and destroyed groups, and purges the rows of trimmed entries.

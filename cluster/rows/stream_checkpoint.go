@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // checkpoints are places in a stream whose ranks are known: the bounds of the blocks of its ranks. A list's blocks take a walk over all

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/stream"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // onStream runs an operation on the stream of a testHost until it has read enough, and stores its changes.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // upkeep is the work that a data type asks of the node after an operation. Implementations have no state.

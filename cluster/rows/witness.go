@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A witness is a live element that replicas compare only to agree that its key exists, and on its type. The search for a witness reads a

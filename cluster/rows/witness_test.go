@@ -3,7 +3,7 @@ package rows
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A Read may still be on its way when the next operation reuses the memory of the view.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // zsetIndex orders the members of a sorted set by score. Each member has one index row: see object.IndexSub.

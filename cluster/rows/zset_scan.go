@@ -3,8 +3,8 @@ package rows
 import (
 	"bytes"
 
-	"github.com/rondokv/rondo/cluster/elementcache"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // load reads a run of members in the order of their ranks, and notes in k.Runs which range that is, or how many live in it.

@@ -3,7 +3,7 @@ package wire
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func benchmarkMessages() []sample {

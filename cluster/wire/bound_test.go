@@ -12,8 +12,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // frameOf makes a frame with any body, sealed.

@@ -3,8 +3,8 @@ package wire
 import (
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // Decode takes a frame apart. The frame is given away: slices of the message point into it (or, when it was compressed,

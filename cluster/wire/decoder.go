@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // chunkBytes is the size of the memory that short bodies share. It is small, so that a key or row that is kept for long keeps little else.

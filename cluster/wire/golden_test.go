@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files anew")

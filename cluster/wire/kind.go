@@ -3,7 +3,7 @@ package wire
 import (
 	"strconv"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Kind says which message a frame holds. Values are for ever: append only.

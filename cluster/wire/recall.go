@@ -3,7 +3,7 @@ package wire
 import (
 	"encoding/binary"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Recall asks an owner for the receipt of a transaction. With the zero Origin it asks for all receipts of the partition, as a new owner does.

@@ -6,8 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
 	"pgregory.net/rapid"
+
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 var anyStep = rapid.Custom(func(t *rapid.T) Step {

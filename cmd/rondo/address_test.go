@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 func TestPasswordInURL(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/backup/moment"
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/backup/moment"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

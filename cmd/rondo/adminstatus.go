@@ -14,8 +14,8 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // Exit statuses of rondo admin ring status --check. 0 means healthy.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 // The status of a large cluster has at most so many rows in each table, and so many nodes in a sentence.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/maintain"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // ringInRacks returns a healthy ring whose nodes take turns in the racks a, b and c.

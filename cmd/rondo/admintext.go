@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/cluster/ring/epoch"
 )
 
 // refusalText says why an order was refused, and what to do next.

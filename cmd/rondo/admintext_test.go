@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/epoch"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/cluster/ring/epoch"
 )
 
 func TestRefusalText(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/test/testcert"
+	"github.com/rondokv/rondo/test/testcert"
 )
 
 func fileOf(t *testing.T, name, text string) string {

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // scriptedAdmin returns the address of an admin port that gives these answers in turn, and repeats the last. nil is a failure.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // quietPolls is how many queries in a row must show no work before the watch ends, if it does not follow an order. The members

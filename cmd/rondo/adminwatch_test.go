@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Every partition counts in exactly one of the figures, also if one of two replicas is lost.

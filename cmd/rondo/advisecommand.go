@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/admin/advise"
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/admin/advise"
 )
 
 // Exit statuses of rondo admin advise. 0 means to keep the nodes, 1 that there was an error.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/maintain"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 func newAudit(p process) *cobra.Command {

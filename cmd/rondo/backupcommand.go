@@ -12,8 +12,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/backup/encryption"
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/backup/encryption"
 )
 
 // newBackup makes the command that backs up a ring while it serves.

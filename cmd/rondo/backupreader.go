@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/backup/merge"
+	"github.com/rondokv/rondo/backup/moment"
+	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/backup/extract"
-	"github.com/rondokv/rondo/internal/backup/merge"
-	"github.com/rondokv/rondo/internal/backup/moment"
-	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/migrate/extract"
 )
 
 // backupReader holds the flags of a command that reads the keys of a backup.

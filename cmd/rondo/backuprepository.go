@@ -14,8 +14,8 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/backup/repository"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 

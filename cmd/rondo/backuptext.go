@@ -9,11 +9,11 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
+	"github.com/rondokv/rondo/backup/archive"
+	"github.com/rondokv/rondo/backup/moment"
+	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster/member"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/backup/archive"
-	"github.com/rondokv/rondo/internal/backup/moment"
-	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // backupRow is a backup in the JSON of rondo backup.

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate/endpoint"
 )
 
 func newBench() *cobra.Command {

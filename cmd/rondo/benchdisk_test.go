@@ -14,7 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/disk"
 	"github.com/rondokv/rondo/internal/machine/cgroup"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 // diskArgs measure this test binary, which acts as rondo. The test fails if data is left behind.

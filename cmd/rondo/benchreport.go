@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/benchreport"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 func newBenchReport() *cobra.Command {

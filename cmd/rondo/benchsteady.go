@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/bench"
+	"github.com/rondokv/rondo/bench/benchreport"
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/tool/benchreport"
 )
 
 // steadyBench is the command line of rondo bench steady.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/admin/certs"
+	"github.com/rondokv/rondo/admin/certs"
 )
 
 const defaultCertDir = "rondo-cluster"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/migrate/check"
-	"github.com/rondokv/rondo/internal/migrate/redisconf"
+	"github.com/rondokv/rondo/migrate/check"
+	"github.com/rondokv/rondo/migrate/redisconf"
 )
 
 func newCheck(p process) *cobra.Command {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/test/testcert"
+	"github.com/rondokv/rondo/test/testcert"
 )
 
 // A client port that takes only TLS still names the admin port.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/migrate/compare"
+	"github.com/rondokv/rondo/migrate/compare"
 )
 
 func newCompareServers(p process) *cobra.Command {

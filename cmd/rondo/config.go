@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/rondo/internal/help"
+	"github.com/rondokv/rondo/cmd/rondo/help"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/node"
+	"github.com/rondokv/rondo/node"
 )
 
 func newConfig(p process) *cobra.Command {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/dev"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/dev"
 )
 
 const (

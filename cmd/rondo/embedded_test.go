@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/embedded"
-	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/test/harness"
 )
 
 // startEmbedded starts a standalone node for a test that needs no process.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate/endpoint"
 )
 
 // endpointFlags holds the flags for the password and TLS of one server.

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/rondokv/rondo/internal/backup/extract"
-	"github.com/rondokv/rondo/internal/backup/repository"
-	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/export"
+	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate/export"
+	"github.com/rondokv/rondo/migrate/extract"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 

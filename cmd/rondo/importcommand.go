@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/migrate"
-	"github.com/rondokv/rondo/internal/migrate/endpoint"
-	"github.com/rondokv/rondo/internal/migrate/redisconf"
-	"github.com/rondokv/rondo/internal/migrate/replay"
-	"github.com/rondokv/rondo/internal/migrate/selection"
+	"github.com/rondokv/rondo/migrate"
+	"github.com/rondokv/rondo/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate/redisconf"
+	"github.com/rondokv/rondo/migrate/replay"
+	"github.com/rondokv/rondo/migrate/selection"
 )
 
 const importHelp = `Copy the data of Redis, Valkey, Kvrocks or a Redis Cluster into Rondo: all types, TTLs, databases and functions.

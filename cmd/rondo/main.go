@@ -14,7 +14,7 @@
 //	rondo bench ...     put load on a server
 //	rondo version
 //
-// It parses the command line, handles signals and prints results. The packages under internal do the work.
+// It parses the command line, handles signals and prints results. Other packages do the work.
 //
 // The exit status is 0 after a stop that was asked for, 1 after an error, and 130 if a second signal cut the stop short. rondo admin
 // advise and ring status --check have further ones.

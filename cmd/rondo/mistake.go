@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/rondokv/rondo/cmd/rondo/internal/help"
+	"github.com/rondokv/rondo/cmd/rondo/help"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/migrate/redisconf"
+	"github.com/rondokv/rondo/migrate/redisconf"
 )
 
 // knownCommand refuses arguments of a command that has subcommands.

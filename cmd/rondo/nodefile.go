@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/objectstore"
+	"github.com/rondokv/rondo/objectstore"
 )
 
 // packageFile is the configuration file of the package's service. A command that names no node and no repository falls back to it.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 // planText is the preview of a plan.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 func TestPlanShowsPeersAndSpace(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/maintain"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 func repairText(r adminapi.RepairReply) string {

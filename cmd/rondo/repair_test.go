@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 // Watching a ring without an order does not end while a node waits for automatic admission.

@@ -12,13 +12,13 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cluster/founding"
+	"github.com/rondokv/rondo/backup"
+	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/backup"
-	"github.com/rondokv/rondo/internal/backup/repository"
-	"github.com/rondokv/rondo/internal/node"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/node"
 )
 
 // newRestore makes the command that makes a data directory of a backup.

@@ -3,8 +3,8 @@ package main
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestMemberOfABackupIsFoundByAUniqueName(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/backup/extract"
-	"github.com/rondokv/rondo/internal/migrate"
-	"github.com/rondokv/rondo/internal/migrate/bulkload"
-	"github.com/rondokv/rondo/internal/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate"
+	"github.com/rondokv/rondo/migrate/bulkload"
+	"github.com/rondokv/rondo/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate/extract"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 // maxStandIns limits the other members that one query tries. The next query tries further members.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cmd/rondo/internal/help"
+	"github.com/rondokv/rondo/cmd/rondo/help"
 	source "github.com/rondokv/rondo/internal/version"
 	"github.com/rondokv/rondo/server"
 )

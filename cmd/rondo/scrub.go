@@ -10,7 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 func newScrub(p process) *cobra.Command {

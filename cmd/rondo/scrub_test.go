@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/maintain"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
 )
 
 // TestScrubAlone: a node that is alone scrubs its files when it is asked to, and says how it went.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/migrate/selection"
+	"github.com/rondokv/rondo/migrate/selection"
 )
 
 // bindSelection adds the flags that select keys and databases.

@@ -12,10 +12,10 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
-	_ "github.com/rondokv/rondo/cmd/rondo/internal/malloc" // tunes C's allocator
+	_ "github.com/rondokv/rondo/cmd/rondo/malloc" // tunes C's allocator
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/node"
+	"github.com/rondokv/rondo/node"
 )
 
 func newServer(p process) *cobra.Command {

@@ -13,11 +13,11 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/admin/adminapi"
-	"github.com/rondokv/rondo/internal/objectstore"
-	"github.com/rondokv/rondo/internal/tier"
-	"github.com/rondokv/rondo/internal/tier/location"
+	"github.com/rondokv/rondo/engine/tier"
+	"github.com/rondokv/rondo/node/location"
+	"github.com/rondokv/rondo/objectstore"
 )
 
 func newTier(p process) *cobra.Command {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 // tiersOf makes the nodes n0, n1 and so on from their states. The state "refusing" stands for a node that has refused the request.

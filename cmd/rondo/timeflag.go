@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/internal/backup/moment"
-	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/backup/moment"
+	"github.com/rondokv/rondo/backup/repository"
 )
 
 // bindAt adds the flag --at, which sets *at. The zero time stands for the latest restorable time. REQUIRES: cmd has its RunE.

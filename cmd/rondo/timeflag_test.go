@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/backup/repository"
+	"github.com/rondokv/rondo/backup/repository"
 )
 
 func TestUnquotedTime(t *testing.T) {

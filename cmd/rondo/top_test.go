@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/rondokv/rondo/internal/admin/adminapi"
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 func TestTopFitsAnyScreenAndShowsNoControlCharacters(t *testing.T) {

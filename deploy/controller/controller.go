@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/rondokv/rondo/deploy/controller/internal/admin"
-	"github.com/rondokv/rondo/deploy/controller/internal/decide"
-	"github.com/rondokv/rondo/deploy/controller/internal/kube"
+	"github.com/rondokv/rondo/deploy/controller/admin"
+	"github.com/rondokv/rondo/deploy/controller/decide"
+	"github.com/rondokv/rondo/deploy/controller/kube"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/rondokv/rondo/deploy/controller/internal/admin"
-	"github.com/rondokv/rondo/deploy/controller/internal/kube"
+	"github.com/rondokv/rondo/deploy/controller/admin"
+	"github.com/rondokv/rondo/deploy/controller/kube"
 )
 
 // world is an API server whose watches report nothing, and the admin ports of four nodes.

@@ -14,9 +14,9 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/rondokv/rondo/deploy/controller/internal/admin"
-	"github.com/rondokv/rondo/deploy/controller/internal/decide"
-	"github.com/rondokv/rondo/deploy/controller/internal/kube"
+	"github.com/rondokv/rondo/deploy/controller/admin"
+	"github.com/rondokv/rondo/deploy/controller/decide"
+	"github.com/rondokv/rondo/deploy/controller/kube"
 )
 
 type options struct {

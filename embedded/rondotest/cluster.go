@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rondokv/rondo/embedded/internal/inprocess"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/node/inprocess"
 )
 
 // startWithin ends a start that hangs.

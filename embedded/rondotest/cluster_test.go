@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/test/harness"
+	"github.com/rondokv/rondo/test/harness"
 )
 
 func TestKilledNodeIsGoneAndReturnsWithItsData(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/rondokv/rondo/internal/node"
+	"github.com/rondokv/rondo/node"
 )
 
 // The ports lie below the range of outgoing connections. Otherwise a connection could take the port of a stopped node.

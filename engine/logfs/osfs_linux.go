@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
-	"github.com/rondokv/rondo/engine/sys"
 	"github.com/rondokv/rondo/internal/stdx/pinned"
+	"github.com/rondokv/rondo/internal/sys"
 )
 
 // osFS is the file system of the operating system. Calls that wait for the disk leave their processor to other goroutines.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/sys"
+	"github.com/rondokv/rondo/internal/sys"
 )
 
 // osTable is a table that is open for reading.

@@ -8,8 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 
-	"github.com/rondokv/rondo/engine/internal/blocksum"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/blocksum"
 )
 
 // largestBlock limits the buffers. Larger blocks are left to Pebble, whose cache keeps the rows that are too large for the row cache.

@@ -17,8 +17,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/offheap"
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/internal/offheap"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // file is an open table file, with all that is needed to find the block of a key.

@@ -3,7 +3,7 @@ package lookup
 import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 
-	"github.com/rondokv/rondo/engine/internal/blockkeys"
+	"github.com/rondokv/rondo/engine/blockkeys"
 )
 
 // outline locates the blocks of a table's index. It replaces the index when memory is short: it is some hundred times smaller, and costs a second read.

@@ -18,8 +18,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // tree is a Pebble store with small tables and blocks, and the Tables that read it.

@@ -3,7 +3,7 @@ package rowbuffer
 import (
 	"encoding/binary"
 
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // records finds records by their places. A place is the number of a chunk, from 1 on, and below it the unit at which the record begins

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // index finds the last record of a key. A place has the key's hash, and below it where the record is; 0 is empty. The hash also says where

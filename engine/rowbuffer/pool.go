@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/engine/offheap"
+	"github.com/rondokv/rondo/internal/offheap"
 )
 
 // chunksAPool is how many chunks a pool for usualRows has at least. Each Rows leaves a part of its last one unused.

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/rondokv/rondo/engine/prefetch"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // Slots is how many chains there are.

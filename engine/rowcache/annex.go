@@ -4,7 +4,7 @@ import (
 	"math"
 	"sync"
 
-	"github.com/rondokv/rondo/engine/offheap"
+	"github.com/rondokv/rondo/internal/offheap"
 )
 
 // Loan lets a cache use further memory for a time, in steps of one size. A step gives each shard an annex: one more ring that works like the main ring.

@@ -4,9 +4,9 @@ import (
 	"hash/maphash"
 	"math/bits"
 
-	"github.com/rondokv/rondo/engine/offheap"
 	"github.com/rondokv/rondo/internal/machine/cores"
 	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/internal/offheap"
 )
 
 // Sizes.

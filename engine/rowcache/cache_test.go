@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func key(i int) []byte { return fmt.Appendf(nil, "key%06d", i) }

@@ -1,6 +1,6 @@
 package rowcache
 
-import "github.com/rondokv/rondo/engine/offheap"
+import "github.com/rondokv/rondo/internal/offheap"
 
 // A row that outgrows its record leaves a dead one behind. In a full cache the clock takes those out. In one that is mostly empty they
 // would take more and more memory, so its rings are compacted.

@@ -1,6 +1,6 @@
 package rowcache
 
-import "github.com/rondokv/rondo/engine/offheap"
+import "github.com/rondokv/rondo/internal/offheap"
 
 // slotAt returns the index slot of a record that is in the index, by its location.
 func (s *shard) slotAt(tag, loc uint32) uint32 {

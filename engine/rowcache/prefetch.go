@@ -1,6 +1,6 @@
 package rowcache
 
-import "github.com/rondokv/rondo/engine/prefetch"
+import "github.com/rondokv/rondo/internal/prefetch"
 
 const (
 	prefetchKeys  = 16      // about as many misses as a processor can have under way

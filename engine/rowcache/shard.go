@@ -5,7 +5,7 @@ import (
 	"math"
 	"sync"
 
-	"github.com/rondokv/rondo/engine/offheap"
+	"github.com/rondokv/rondo/internal/offheap"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/internal/blocksum"
+	"github.com/rondokv/rondo/engine/blocksum"
 )
 
 // Correction is the right value of a byte in a table.

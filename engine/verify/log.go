@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/internal/blocksum"
+	"github.com/rondokv/rondo/engine/blocksum"
 )
 
 // End says how the records of a file end.

@@ -15,8 +15,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/rowblk"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/engine/internal/blocksum"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/blocksum"
 )
 
 var errChecksum = fmt.Errorf("%w: checksum mismatch", pebble.ErrCorruption)

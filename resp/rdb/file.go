@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // The bytes of a file:

@@ -7,7 +7,7 @@ import (
 	"hash/crc64"
 	"io"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // input is the bytes of a payload, or a window that moves over a file.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/jsonvalue"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // The bytes of a module's value:

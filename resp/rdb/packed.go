@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // A packed structure is one string that holds many items, each a text or an integer:

@@ -8,7 +8,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // Errors of reading.

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"math"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 	"github.com/rondokv/rondo/server/rights"
 )
 

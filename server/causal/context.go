@@ -7,8 +7,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // bitLines makes random commands on the bits of a few strings of up to size bytes. Some of their arguments are wrong.

@@ -1,8 +1,8 @@
 package command
 
 import (
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/datatype/bloom"
+	"github.com/rondokv/rondo/datatype/bloom"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 )

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // An operation that runs on another node travels as its arguments, in these bytes:

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // tenOfEach is a store with a set s of 0 to 9 and a hash h of these fields, whose values are v0 to v9.

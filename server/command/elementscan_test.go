@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // fill adds n elements with names of that prefix to a hash h and a set s.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/rows/draft"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route/progress"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/progress"
 	"github.com/rondokv/rondo/resp"
 )
 

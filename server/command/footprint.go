@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // footprint is what a transaction or a script is known to read. It only grows, so an operation that runs again finds in its view all that

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/rondokv/rondo/engine/geo"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/geo"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -1,6 +1,6 @@
 package command
 
-import "github.com/rondokv/rondo/engine/object"
+import "github.com/rondokv/rondo/datatype/object"
 
 // The geo commands work on sorted sets whose scores are positions: see package geo.
 func geoCommands() []Command {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 const sicily = "GEOADD g 13.361389 38.115556 Palermo 15.087269 37.502669 Catania 12.758489 38.788135 west 0 0 zero"

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/test/testenv"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // fieldTime draws the time of a field's expiry: past or far away, or a wrong one.

@@ -1,8 +1,6 @@
 package command
 
-import (
-	"github.com/rondokv/rondo/engine/object"
-)
+import "github.com/rondokv/rondo/datatype/object"
 
 // A script's writes and messages stay in memory until it is done, and so do the rows that it has read. Writes and messages count against
 // script-max-memory. Rows have a higher limit, since a script may well count or delete more data than it could hold as Lua values.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // twins sends commands to redis-server and to Rondo.

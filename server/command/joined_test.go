@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
 )
 

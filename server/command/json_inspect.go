@@ -3,9 +3,9 @@ package command
 import (
 	"strings"
 
-	"github.com/rondokv/rondo/internal/datatype/jsonpath"
-	"github.com/rondokv/rondo/internal/datatype/jsonrows"
-	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/jsonpath"
+	"github.com/rondokv/rondo/datatype/jsonrows"
+	"github.com/rondokv/rondo/datatype/jsonvalue"
 	"github.com/rondokv/rondo/resp"
 )
 

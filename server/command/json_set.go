@@ -3,10 +3,10 @@ package command
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/datatype/jsonpath"
-	"github.com/rondokv/rondo/internal/datatype/jsonrows"
-	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/jsonpath"
+	"github.com/rondokv/rondo/datatype/jsonrows"
+	"github.com/rondokv/rondo/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 

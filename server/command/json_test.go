@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )

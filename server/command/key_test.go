@@ -3,7 +3,7 @@ package command_test
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
 )
 

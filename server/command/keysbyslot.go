@@ -3,7 +3,7 @@ package command
 import (
 	"iter"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // keysBySlot finds keys of a program by their SCAN cursors. Its zero value is empty.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // laterStory has the replies of Redis 8.8.

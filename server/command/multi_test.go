@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // constant is an operation on no key that has a fixed reply.

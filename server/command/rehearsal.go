@@ -3,7 +3,7 @@ package command
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Searches reports whether the evaluation of an operation may well ask for rows beyond its read set. A node with a storage tier evaluates

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/rights"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // Rights are checked by key specs, and keys are found by parsers. No arguments may lead a parser to a key that the check does not see.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // runFinder searches the runs of a view, which must not change meanwhile. It sorts the runs of a key that has many, so that a search does not

@@ -3,7 +3,7 @@ package command
 import (
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // ScriptClock is the os.clock of one script. Unlike TIME it advances, because scripts measure their work with it and wait in loops.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
-	"github.com/rondokv/rondo/internal/route/progress"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/progress"
+	"github.com/rondokv/rondo/datatype/stream"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testenv"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // setStories are told to Rondo and to a real redis-server.

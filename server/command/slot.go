@@ -3,7 +3,7 @@ package command
 import (
 	"bytes"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Slot returns the hash slot of a key as Redis Cluster has it: CRC-16/XMODEM of the key, or of its hash tag, modulo the

@@ -3,8 +3,8 @@ package command
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/route/progress"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/progress"
 	"github.com/rondokv/rondo/resp"
 )
 

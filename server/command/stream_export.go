@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/datatype/stream"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 

@@ -3,7 +3,7 @@ package command
 import (
 	"math"
 
-	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/datatype/stream"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // The lag is the number of entries that the group has yet to deliver. Only XDEL can make it unknown.

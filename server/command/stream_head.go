@@ -3,8 +3,8 @@ package command
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/stream"
 )
 
 // StreamHeads judges the streams of an XREAD or XREADGROUP by a few rows of each, without reading any entry. It remembers its last look at

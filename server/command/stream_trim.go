@@ -3,8 +3,8 @@ package command
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/stream"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/datatype/stream"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // docs/design/rows.md has the reasons for this file.

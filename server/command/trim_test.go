@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A primary that has missed removals counts too many elements, and would trim elements that must stay.

@@ -3,8 +3,8 @@ package command
 import (
 	"encoding/binary"
 
-	"github.com/rondokv/rondo/cluster/codec"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -3,7 +3,7 @@ package command
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A missing key counts as changed once a purge may have removed a later write, and not because of the purge of an earlier write.

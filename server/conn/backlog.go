@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/quota"
 )
 
 // blockSize is the unit in which a backlog takes and frees memory.

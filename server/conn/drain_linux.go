@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondokv/rondo/engine/sys"
+	"github.com/rondokv/rondo/internal/sys"
 )
 
 // endCheck is the time after which a socket is read again if the last read may have missed the end of the stream.

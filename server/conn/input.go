@@ -6,7 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/quota"
+	"github.com/rondokv/rondo/server/quota"
 )
 
 // input is the memory of one batch: the bytes of its commands, and their arguments, which point into them.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/rondokv/rondo/engine/sys"
+	"github.com/rondokv/rondo/internal/sys"
 )
 
 // quickWriter writes without waiting. It keeps the state of a call, so that a write allocates nothing.

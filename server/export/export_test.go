@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/datatype/jsonrows"
-	"github.com/rondokv/rondo/internal/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/jsonrows"
+	"github.com/rondokv/rondo/datatype/jsonvalue"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 

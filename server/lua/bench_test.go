@@ -3,7 +3,7 @@ package lua_test
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/server/lua/luatest"
+	"github.com/rondokv/rondo/test/luatest"
 )
 
 func BenchmarkPrograms(b *testing.B) {

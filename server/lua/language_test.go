@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/server/lua"
 	"github.com/rondokv/rondo/server/lua/corelib"
-	"github.com/rondokv/rondo/server/lua/luatest"
 	"github.com/rondokv/rondo/server/lua/stringlib"
+	"github.com/rondokv/rondo/test/luatest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func languageState() *lua.State { return luatest.NewState(corelib.Open, stringlib.Open) }

@@ -4,7 +4,7 @@ import (
 	"math/big"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func TestWholePowersAreRoundedCorrectly(t *testing.T) {

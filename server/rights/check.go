@@ -5,8 +5,8 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/outbox"
+	"github.com/rondokv/rondo/cluster/outbox"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 

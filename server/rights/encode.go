@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 	"github.com/rondokv/rondo/resp"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/codec"
+	"github.com/rondokv/rondo/internal/codec"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -29,7 +29,7 @@ func split(line string) (*resp.Command, [][]byte) {
 	return resp.Lookup(name), bytes.Fields([]byte(strings.Replace(line, "|", " ", 1)))
 }
 
-// The test of real servers in internal/test/acl covers what Redis decides in the same way.
+// The test of real servers in test/acl covers what Redis decides in the same way.
 func TestDecisionsThatRedisLacks(t *testing.T) {
 	for _, c := range []struct {
 		modifiers, command string

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/catalog"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/lua"

@@ -1,7 +1,7 @@
 package script
 
 import (
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/lua"
 )
 

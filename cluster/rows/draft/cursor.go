@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Show adds the elements that a command reads to the draft's view. If the draft lacks some, it returns false and what to load. The caller

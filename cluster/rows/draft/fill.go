@@ -1,6 +1,6 @@
 package draft
 
-import "github.com/rondokv/rondo/engine/object"
+import "github.com/rondokv/rondo/datatype/object"
 
 // unfoldedCost is the memory of an element that has left its fill, in bytes: in the draft, in a command's view, and after Commit.
 const unfoldedCost = 600

@@ -3,7 +3,7 @@ package draft
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Key is one key during an operation of several commands. The zero Key is ready for Open.

@@ -3,7 +3,7 @@ package draft
 import (
 	"math/bits"
 
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // sampleAbove is how many times its sample a key must have. A complete draft shows a smaller key whole.

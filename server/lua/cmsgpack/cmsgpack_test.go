@@ -7,8 +7,8 @@ import (
 
 	"github.com/rondokv/rondo/server/lua"
 	"github.com/rondokv/rondo/server/lua/corelib"
-	"github.com/rondokv/rondo/server/lua/luatest"
 	"github.com/rondokv/rondo/server/lua/stringlib"
+	"github.com/rondokv/rondo/test/luatest"
 )
 
 func newState() *lua.State { return luatest.NewState(corelib.Open, stringlib.Open, Open) }

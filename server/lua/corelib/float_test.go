@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 func TestFunctionsAreCloseToPackageMath(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
-	"github.com/rondokv/rondo/server/internal/servertest"
 	"github.com/rondokv/rondo/server/rights"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 func TestUsers(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // The rows of all served commands can be decoded and have ten elements. COUNT and LIST agree with them.

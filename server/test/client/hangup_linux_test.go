@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // stoppedNode holds up the next command, as a stopped process does, and then says whether it has stood still.

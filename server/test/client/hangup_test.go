@@ -12,7 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // A client that sends its commands and closes its side at once gets its replies, and the connection ends. This must hold even if

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 func TestInfoCountsChangesAndSocketCalls(t *testing.T) {

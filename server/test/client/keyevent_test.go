@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // The names and their order are those of redis-server 7.0.15.

@@ -4,7 +4,7 @@ package client_test
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/routing/topology"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // Replies and errors are those of redis-server 7.0.15.

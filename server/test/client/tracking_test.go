@@ -13,16 +13,16 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/ask"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
-	"github.com/rondokv/rondo/server/internal/tracking"
+	"github.com/rondokv/rondo/server/tracking"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 const forgetK = `["invalidate" ["k"]]`

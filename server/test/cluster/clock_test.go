@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/hlc"
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // machine is what outlasts a node's restart.

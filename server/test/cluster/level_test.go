@@ -10,9 +10,9 @@ import (
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/internal/servertest"
 	"github.com/rondokv/rondo/server/rights"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/routing/topology"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 func TestLevelsReachTheNode(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // storeKeys sets keys to their own names on all replicas. It returns the names, and how show writes their values.

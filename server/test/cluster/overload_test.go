@@ -8,14 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/cluster/sickness"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/sickness"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // An operation that needs a node with a full queue waits, on the node that the client asked or on the one that it was forwarded to.

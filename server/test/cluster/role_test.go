@@ -10,8 +10,8 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/routing/topology"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // newReplicaServer starts the first node of a view with a replica port, and returns a client of that port.

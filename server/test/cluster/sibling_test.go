@@ -9,15 +9,15 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/conflict"
+	"github.com/rondokv/rondo/cluster/keyspace/conflict"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/causal"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
-	"github.com/rondokv/rondo/server/topology"
+	"github.com/rondokv/rondo/server/routing/topology"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // Keys in the slot of the key k.

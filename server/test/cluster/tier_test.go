@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 // fakeTier has the rows of all keys with "cold" in their names, once onWait is set. A wait ends all fetches that have begun.

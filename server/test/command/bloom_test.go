@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // withItems returns the words of a line, and n items behind them.

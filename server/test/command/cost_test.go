@@ -11,15 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/internal/test/costtable"
-	"github.com/rondokv/rondo/internal/test/testenv"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/costtable"
+	"github.com/rondokv/rondo/test/memstore"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 // TestCosts runs the lines of testdata/cost/commands.yaml on a small key and on a key with 100 times as many elements, live or deleted.

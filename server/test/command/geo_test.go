@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/engine/geo"
-	"github.com/rondokv/rondo/engine/object"
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/datatype/geo"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // fillMap spreads n members evenly over the map, and returns their positions. Member i is named m<i>.

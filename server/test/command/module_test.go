@@ -6,10 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/resp/rdb"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 const listedModules = `[{"name" "ReJSON" "ver" :80000 "path" "" "args" []} {"name" "bf" "ver" :80000 "path" "" "args" []}]`

@@ -18,11 +18,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/engine/testseed"
-	"github.com/rondokv/rondo/internal/test/testenv"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testenv"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // realRedis starts redis-server, if it is installed.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/engine/memstore"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/memstore"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // sessionBytes is the length of a session. It is below the 16 KiB from which every string has a row of its own.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // fillCollections makes a collection of each type, with n elements. Element i is named e<i> with six digits; its value and its score are i.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/engine/testseed"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testseed"
 )
 
 // oneEntry is how show writes a stream of XREAD's reply that has one entry with the field f.

@@ -3,7 +3,7 @@ package script_test
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // A user without channels cannot publish from a script. The replies are those of redis-server 7.0.

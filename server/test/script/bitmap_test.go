@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // bitmapPrelude names two bitmaps of 1,400 pages. A page begins with a number of its own, except that every seventh page is not stored.

@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // callEach is a script that runs each of its arguments as a command on KEYS[1], and returns the replies.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // Each message of a script is sent once, by whichever node ran it, and none of a script that was ended.

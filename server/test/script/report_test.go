@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/server/internal/servertest"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // manyWrites needs more stamps than a first evaluation has, so it runs several times. On a standalone node its keys cause a further run.

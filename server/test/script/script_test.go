@@ -16,12 +16,12 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/engine/object"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/internal/servertest"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/test/servertest"
 )
 
 // TestScriptGolden compares scripts with the replies that redis-server 7.0.15 gave to them. Where Rondo follows Redis 7.4, as in

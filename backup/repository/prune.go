@@ -1,0 +1,318 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/objectstore"
+)
+
+// Policy says which finished backups a prune deletes. With both Keep and OlderThan, a backup is deleted only if both allow it.
+type Policy struct {
+	Keep      int           // how many of the newest backups of each ring stay, not counting Backup.Extra; 0: not set
+	OlderThan time.Duration // 0: not set. A backup also stays if a restore to a time within this age needs it
+	Names     []string      // as for Find; they are deleted whatever the other fields say
+	DryRun    bool          // change nothing
+	// ChosenAt, unless zero, is the time by which Names have expired. The prune fails if the storage's clock contradicts it.
+	ChosenAt time.Time
+}
+
+// maxClockLead is how far Policy.ChosenAt may be ahead of the storage's clock. S3 allows its clients the same difference.
+const maxClockLead = 15 * time.Minute
+
+// Pruned is the result of a prune.
+type Pruned struct {
+	Deleted, Kept []Backup // oldest first
+	Files         int      // that were deleted
+	Bytes         int64
+	Earliest      []Earliest // of each cluster that still has a range
+}
+
+// Earliest is the first time of a cluster that the kept backups can restore.
+type Earliest struct {
+	Backup Backup
+	Time   time.Time
+}
+
+// ErrBusy is what errors.Is finds if another prune is running.
+var ErrBusy = errors.New("another prune is running")
+
+// Prune deletes the backups that a policy selects, the unfinished backups that are not running, and the files and segments that no other backup needs.
+func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
+	var plan prunePlan
+	var err error
+	if p.DryRun {
+		plan, err = r.planPrune(ctx, p, time.Now())
+	} else {
+		plan, err = r.pruneBackups(ctx, p)
+	}
+	if err != nil {
+		return Pruned{}, err
+	}
+	// No present or future backup needs the rest. It can take hours, so it holds no marker, and no backup waits for it.
+	for _, unused := range plan.segments {
+		if err := r.pruneSegments(ctx, &plan, unused, p.DryRun); err != nil {
+			return Pruned{}, err
+		}
+	}
+	if !p.DryRun {
+		err = each(ctx, plan.reports, r.remove)
+	}
+	return plan.Pruned, err
+}
+
+// pruneBackups carries out the phases of a plan, while no other prune and no new upload runs.
+func (r *Repository) pruneBackups(ctx context.Context, p Policy) (plan prunePlan, _ error) {
+	ownKey := prunesDir + "/" + newID()
+	own, err := r.mark(ctx, func(int) string { return ownKey }) // a waiting backup would take a new key for a later prune
+	if err != nil {
+		return plan, err
+	}
+	defer own.release(ctx)
+	all, err := r.prunes(ctx)
+	if err != nil {
+		return plan, err
+	}
+	now, ok := all[ownKey]
+	if !ok {
+		return plan, fmt.Errorf("%s does not list a file that was just written, so a prune is not safe there", r.location)
+	}
+	if lead := p.ChosenAt.Sub(now); lead > maxClockLead {
+		return plan, fmt.Errorf("nothing was deleted, because the cluster's time is %v ahead of the repository's clock", lead.Round(time.Minute))
+	}
+	for key, written := range all {
+		if key != ownKey && now.Sub(written) < lease {
+			return plan, fmt.Errorf("%w in %s: try again when it ends, or 2 minutes after it was killed", ErrBusy, r.location)
+		}
+	}
+	if plan, err = r.planPrune(ctx, p, now); err != nil {
+		return plan, err
+	}
+	for _, keys := range plan.phases {
+		if err := each(ctx, keys, func(ctx context.Context, key string) error { return r.removeHeld(ctx, key, own) }); err != nil {
+			return plan, err
+		}
+	}
+	if slices.ContainsFunc(plan.Kept, func(b Backup) bool { return b.Running }) {
+		return plan, nil // its uploads cannot be told from interrupted uploads
+	}
+	for _, dir := range []string{filesDir, segmentsDir} { // if a server reports no age, a node may have to repeat the upload of a segment
+		if err := objectstore.Retry(ctx, func() error { return r.store.Sweep(ctx, dir+"/", now.Add(-lease)) }); err != nil {
+			return plan, r.failed("delete interrupted uploads in", dir, err)
+		}
+	}
+	return plan, nil
+}
+
+// removeHeld deletes a key, unless a backup may have stopped waiting for this prune.
+func (r *Repository) removeHeld(ctx context.Context, key string, own *marker) error {
+	until := own.held()
+	if !time.Now().Before(until) {
+		return fmt.Errorf("the prune could not write to %s for a minute, and has stopped: run it again", r.location)
+	}
+	ctx, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	return r.remove(ctx, key)
+}
+
+// prunePlan is the work of a prune.
+type prunePlan struct {
+	Pruned
+	phases [5][]string // keys; a phase begins when the phase before is complete
+
+	segments []unusedSegments
+	reports  []string // keys
+}
+
+const (
+	phaseFinished = iota
+	phaseBegun
+	phaseManifests
+	phaseFiles
+	phaseMarks
+)
+
+func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (plan prunePlan, err error) {
+	all, err := r.scan(ctx, now)
+	if err != nil {
+		return plan, err
+	}
+	marked, err := r.marks(ctx)
+	if err == nil {
+		err = r.noteDamage(ctx, all, marked)
+	}
+	if err != nil {
+		return plan, err
+	}
+	archives, _, err := r.archives(ctx, backupsOf(all))
+	if err != nil {
+		return plan, err
+	}
+	doomed, named, reaching := p.selects(all, now), map[*stored]bool{}, p.reaching(archives, now)
+	for _, name := range p.Names {
+		s, err := r.find(all, name)
+		if err != nil {
+			return plan, err
+		}
+		if s.busy {
+			return plan, fmt.Errorf("the backup %s is running: it can be deleted when it ends, or 2 minutes after its node has died", s.Name)
+		}
+		named[s] = true
+	}
+	used := map[string]bool{}
+	for _, s := range all {
+		// Only a prune deletes this record, and no other prune is running.
+		if key := s.key(finishedName); !s.Finished && s.Damage == "" && s.lists(key) && !named[s] {
+			return plan, fmt.Errorf("nothing was deleted, because %s lists %s but does not return it: run the prune again. Name %s to delete that backup",
+				r.location, key, s.Ref())
+		}
+		if doomed[s] && !reaching[s.Ref()] || named[s] {
+			plan.addBackup(s)
+			continue
+		}
+		plan.Kept = append(plan.Kept, s.Backup)
+		if err := r.addUsed(ctx, s, used); errors.Is(err, ErrDamaged) {
+			return plan, fmt.Errorf("nothing was deleted, because the files of a backup are unknown: %w. Name %s to delete that backup", err, s.Ref())
+		} else if err != nil {
+			return plan, err
+		}
+	}
+	for _, a := range archives {
+		plan.addEarliest(a)
+		if err := r.addUnusedSegments(ctx, &plan, a, now); err != nil {
+			return plan, err
+		}
+		if err := r.addUsedMarks(ctx, &plan, a.Ring, marked, used); err != nil {
+			return plan, err
+		}
+	}
+	if err := r.addOldReports(ctx, &plan); err != nil {
+		return plan, err
+	}
+	return plan, r.addUnused(ctx, &plan, used, marked)
+}
+
+// reaching returns the refs of the backups that the times within OlderThan need: of each cluster, back to the newest backup before that age.
+func (p Policy) reaching(archives []*Archive, now time.Time) map[string]bool {
+	refs, start := map[string]bool{}, now.Add(-p.OlderThan)
+	for i := 0; i < len(archives) && p.OlderThan > 0; i++ {
+		a := archives[i]
+		for _, b := range slices.Backward(a.Bases) {
+			late := a.Live && slices.Contains(a.growing, b.Taken) // its nodes may still report these times
+			if b.end.Time().Before(start) && !late {
+				continue
+			}
+			if refs[b.Ref()] = true; TimeOf(b.Taken.To).Before(start) {
+				break
+			}
+		}
+	}
+	return refs
+}
+
+func (plan *prunePlan) addEarliest(a *Archive) {
+	for _, b := range a.Bases {
+		if len(b.Ranges) > 0 && slices.ContainsFunc(plan.Kept, func(kept Backup) bool { return kept.Ref() == b.Ref() }) {
+			plan.Earliest = append(plan.Earliest, Earliest{b.Backup, TimeOf(b.Ranges[0].From)})
+			return
+		}
+	}
+}
+
+// selects returns the backups that the policy deletes, apart from its names. all is sorted, oldest first.
+func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
+	doomed := map[*stored]bool{}
+	newer, hasAny, hasWhole := map[string]int{}, map[string]bool{}, map[string]bool{} // by ring
+	for _, s := range slices.Backward(all) {
+		if !s.Finished {
+			doomed[s] = !s.Running && s.Damage == "" // a damaged record may be that of a finished backup
+			continue
+		}
+		// The last backup stays, and so does the last backup that has all members and no known damage.
+		whole := len(s.Missing) == 0 && s.Damage == ""
+		protected := !hasAny[s.Ring] || whole && !hasWhole[s.Ring]
+		expired := newer[s.Ring] >= p.Keep && (p.OlderThan == 0 || now.Sub(s.Began) > p.OlderThan)
+		doomed[s] = (p.Keep > 0 || p.OlderThan > 0) && expired && !protected && !s.busy
+		if !s.Extra {
+			newer[s.Ring]++
+		}
+		hasAny[s.Ring], hasWhole[s.Ring] = true, hasWhole[s.Ring] || whole
+	}
+	return doomed
+}
+
+func (plan *prunePlan) addBackup(s *stored) {
+	plan.Deleted = append(plan.Deleted, s.Backup)
+	plan.phases[phaseFinished] = append(plan.phases[phaseFinished], s.key(finishedName))
+	plan.phases[phaseBegun] = append(plan.phases[phaseBegun], s.key(begunName))
+	for _, e := range s.entries {
+		if name := path.Base(e.Key); name != finishedName && name != begunName {
+			plan.phases[phaseManifests] = append(plan.phases[phaseManifests], e.Key)
+		}
+	}
+}
+
+// addUsed adds the stored names of the files that a backup has, or plans to have.
+func (r *Repository) addUsed(ctx context.Context, s *stored, used map[string]bool) error {
+	for _, node := range s.nodes() {
+		// The order matters: a member writes its manifest, and then deletes its plan.
+		x, err := r.readIndex(ctx, s.Backup, node, planSuffix)
+		if errors.Is(err, objectstore.ErrAbsent) || errors.Is(err, ErrDamaged) && s.Finished {
+			x, err = r.readIndex(ctx, s.Backup, node, manifestSuffix)
+		}
+		written := s.lists(s.nodeKey(node, planSuffix)) || s.lists(s.nodeKey(node, manifestSuffix))
+		switch {
+		case errors.Is(err, objectstore.ErrAbsent) && (s.Finished || written):
+			return &damageError{s.nodeKey(node, manifestSuffix), isMissing}
+		case errors.Is(err, objectstore.ErrAbsent):
+			continue // the member will wait for this prune
+		case err != nil:
+			return err
+		}
+		for _, name := range x.Files {
+			used[name] = true
+		}
+	}
+	return nil
+}
+
+// nodes returns the members of a backup. Without a readable record, they are the nodes that have a key.
+func (s *stored) nodes() (all []object.NodeID) {
+	for _, m := range s.Members {
+		all = append(all, m.Node)
+	}
+	for i := 0; len(s.Members) == 0 && i < len(s.entries); i++ {
+		name, _, _ := strings.Cut(path.Base(s.entries[i].Key), ".")
+		if id, err := strconv.ParseUint(name, 16, 64); err == nil {
+			all = append(all, object.NodeID(id))
+		}
+	}
+	return all
+}
+
+// addUnused adds the files that are not used, and their marks.
+func (r *Repository) addUnused(ctx context.Context, plan *prunePlan, used, marked map[string]bool) error {
+	sizes, err := r.files(ctx)
+	if err != nil {
+		return err
+	}
+	for sum, size := range sizes {
+		if !used[sum] {
+			plan.phases[phaseFiles] = append(plan.phases[phaseFiles], fileKey(sum))
+			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+size
+		}
+	}
+	for sum := range marked {
+		if !used[sum] {
+			plan.phases[phaseMarks] = append(plan.phases[phaseMarks], damagedDir+"/"+sum)
+		}
+	}
+	return nil
+}

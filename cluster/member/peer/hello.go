@@ -1,0 +1,355 @@
+package peer
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/ring/rollback"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// The kinds of frame that only links use. Values are permanent: append only.
+const (
+	kindHello      = wire.KindTransport + 0
+	kindWelcome    = wire.KindTransport + 1
+	kindPing       = wire.KindTransport + 2
+	kindPong       = wire.KindTransport + 3
+	kindRefusal    = wire.KindTransport + 4
+	kindPiece      = wire.KindTransport + 5
+	kindStatus     = wire.KindTransport + 6
+	kindGeneration = wire.KindTransport + 7
+)
+
+// lowestVersion is the oldest version of frames that this node can read; wire.Version is the newest.
+const lowestVersion = 1
+
+// greetingMark follows the fixed fields of a greeting. Release 0.8 requires it. A greeting without it has level 0.
+const greetingMark = "\xff\xff"
+
+// maxGreeting bounds a frame of the handshake, in bytes.
+const maxGreeting = 512
+
+// Refusal says why a connection was not accepted. Values are permanent: append only.
+type Refusal uint8
+
+// The refusals. The first three are never sent, since no hello was read.
+const (
+	RefusedGarbage  Refusal = 1  // no hello came, or something else
+	RefusedCrowded  Refusal = 2  // too many connections were in their handshake
+	RefusedTLS      Refusal = 3  // the TLS handshake failed
+	RefusedVersion  Refusal = 4  // no common version of frames, or no common feature level
+	RefusedCluster  Refusal = 5  // another cluster
+	RefusedSelf     Refusal = 6  // the node's own id
+	RefusedOther    Refusal = 7  // the hello names another node as its receiver
+	RefusedUnknown  Refusal = 8  // no member
+	RefusedIdentity Refusal = 9  // the certificate is of another node
+	_               Refusal = 10 // reserved
+	RefusedLeft     Refusal = 11 // the recovery of this cluster gave the node up
+	RefusedRollback Refusal = 12 // one of the two nodes runs from an old copy of its data directory
+	RefusedKey      Refusal = 13 // the two nodes have no key in common
+	RefusedInUse    Refusal = 14 // another life of that node has a working link
+	RefusedStale    Refusal = 15 // another life of that node had a later generation
+	refusalEnd      Refusal = 16 // one past the last
+)
+
+var refusalTexts = [refusalEnd]string{
+	RefusedGarbage:  "no hello",
+	RefusedCrowded:  "too many handshakes at once",
+	RefusedTLS:      "TLS handshake failed",
+	RefusedVersion:  "no common version",
+	RefusedCluster:  "another cluster",
+	RefusedSelf:     "this node's own id",
+	RefusedOther:    "meant for another node",
+	RefusedUnknown:  "not a member",
+	RefusedIdentity: "certificate of another node",
+	RefusedLeft:     "left behind when the ring was recovered: empty its data directory and start it with --join",
+	RefusedRollback: "one of the two nodes runs from an old copy of its data directory, and will stop",
+	RefusedKey:      "another gossip-key",
+	RefusedInUse:    "another process with that node id is still connected",
+	RefusedStale:    "it runs from an old copy of its data directory, and will stop",
+}
+
+// String returns the reason, for people.
+func (r Refusal) String() string {
+	if r >= refusalEnd || refusalTexts[r] == "" {
+		return fmt.Sprintf("refusal %d", uint8(r))
+	}
+	return refusalTexts[r]
+}
+
+// RefusedError is returned when a peer refuses a hello.
+type RefusedError struct{ Reason Refusal }
+
+func (e *RefusedError) Error() string { return "peer: refused: " + e.Reason.String() }
+
+var (
+	errCopy     = errors.New("peer: answered by a copy of the node")
+	errStale    = errors.New("peer: the link changed while it connected")
+	errGreeting = errors.New("peer: bad greeting")
+	errMeant    = errors.New("peer: answered by another node")
+)
+
+// levels are the feature levels in a greeting.
+type levels struct {
+	level    wire.FeatureLevel // of the sender in a hello, and of both sides in a welcome
+	required wire.FeatureLevel // that the sender has passed to RequireLevel
+}
+
+// hello is the first frame of the dialing node.
+type hello struct {
+	lowest, highest byte // versions of the frames it can write
+	cluster         ClusterID
+	from, to        object.NodeID
+	inc             object.Incarnation
+	status          rollback.Status
+	levels
+	claim
+}
+
+const (
+	helloLen   = 2 + 16 + 3*8
+	welcomeLen = 1 + 2*8
+)
+
+func appendHello(dst []byte, h *hello) []byte {
+	body := make([]byte, 0, helloLen)
+	body = append(body, h.lowest, h.highest)
+	body = append(body, h.cluster[:]...)
+	body = binary.BigEndian.AppendUint64(body, uint64(h.from))
+	body = binary.BigEndian.AppendUint64(body, uint64(h.to))
+	body = binary.BigEndian.AppendUint64(body, uint64(h.inc))
+	return wire.AppendControl(dst, kindHello, appendEnd(body, h.status, h.levels, h.claim))
+}
+
+// decodeHello accepts longer bodies too: newer versions may send more fields.
+func decodeHello(body []byte) (hello, error) {
+	if len(body) < helloLen {
+		return hello{}, fmt.Errorf("%w: hello of %d bytes", errGreeting, len(body))
+	}
+	h := hello{lowest: body[0], highest: body[1], cluster: ClusterID(body[2:18])}
+	h.from = object.NodeID(binary.BigEndian.Uint64(body[18:]))
+	h.to = object.NodeID(binary.BigEndian.Uint64(body[26:]))
+	h.inc = object.Incarnation(binary.BigEndian.Uint64(body[34:]))
+	var err error
+	h.status, h.levels, err = parseEnd(body[helloLen:], &h.claim)
+	return h, err
+}
+
+// welcome answers a hello that is accepted.
+type welcome struct {
+	version byte // of all frames that follow
+	node    object.NodeID
+	inc     object.Incarnation
+	status  rollback.Status
+	levels
+	claim
+}
+
+func appendWelcome(dst []byte, w *welcome) []byte {
+	body := append(make([]byte, 0, welcomeLen), w.version)
+	body = binary.BigEndian.AppendUint64(body, uint64(w.node))
+	body = binary.BigEndian.AppendUint64(body, uint64(w.inc))
+	return wire.AppendControl(dst, kindWelcome, appendEnd(body, w.status, w.levels, w.claim))
+}
+
+// noMembers is an empty list of rollback.Requirements. It is left out if nothing follows it.
+const noMembers = "\x00\x00"
+
+// appendEnd appends the end of a greeting: the mark, the status, the levels and the claim.
+func appendEnd(body []byte, s rollback.Status, l levels, c claim) []byte {
+	body = append(body, greetingMark...)
+	members := s.Members // they follow the level, which has a fixed place
+	s.Members = ""
+	body = append(binary.BigEndian.AppendUint16(s.Append(body), uint16(l.level)), members...)
+	if l.required == 0 && c == (claim{}) {
+		return body
+	}
+	if members == "" {
+		body = append(body, noMembers...)
+	}
+	if body = binary.BigEndian.AppendUint16(body, uint16(l.required)); c == (claim{}) {
+		return body
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(body, c.proof), c.generation)
+}
+
+// parseEnd reads the end of a greeting. A greeting without the mark or without a level has level 0, so that its refusal can name the
+// reason. The level is limited to that of this build.
+func parseEnd(end []byte, c *claim) (s rollback.Status, l levels, err error) {
+	rest, marked := bytes.CutPrefix(end, []byte(greetingMark))
+	if !marked {
+		return s, l, nil
+	}
+	if s, err = rollback.ParseStatus(rest); err != nil {
+		return s, l, fmt.Errorf("%w: %w", errGreeting, err)
+	}
+	if rest = rest[rollback.StatusLen:]; len(rest) >= 2 {
+		l.level = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest)), wire.OwnFeatureLevel)
+		s.Members = rollback.ParseRequirements(rest[2:])
+	}
+	at := 2 + max(len(s.Members), len(noMembers))
+	if len(rest) >= at+2 {
+		l.required = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest[at:])), l.level)
+	}
+	if at += 2; len(rest) >= at+claimLen {
+		*c = claim{binary.BigEndian.Uint64(rest[at:]), binary.BigEndian.Uint64(rest[at+8:])}
+	}
+	return s, l, nil
+}
+
+// decodeWelcome returns the answer to a hello, or a *RefusedError. With RefusedRollback the welcome has the peer's status.
+func decodeWelcome(k wire.Kind, body []byte) (welcome, error) {
+	switch {
+	case k == kindRefusal && body[0] == byte(RefusedRollback):
+		status, err := rollback.ParseStatus(body[1:])
+		return welcome{status: status}, errors.Join(&RefusedError{Reason: RefusedRollback}, err)
+	case k == kindRefusal && body[0] > 0 && body[0] < byte(refusalEnd):
+		return welcome{}, &RefusedError{Reason: Refusal(body[0])}
+	case k != kindWelcome || len(body) < welcomeLen:
+		return welcome{}, fmt.Errorf("%w: %s of %d bytes instead of a welcome", errGreeting, k, len(body))
+	}
+	var c claim
+	status, levels, err := parseEnd(body[welcomeLen:], &c)
+	return welcome{
+		version: body[0], node: object.NodeID(binary.BigEndian.Uint64(body[1:])), inc: object.Incarnation(binary.BigEndian.Uint64(body[9:])),
+		status: status, levels: levels, claim: c,
+	}, err
+}
+
+func appendRefusal(dst []byte, r Refusal, s rollback.Status) []byte {
+	body := []byte{byte(r)}
+	if r == RefusedRollback {
+		body = s.Append(body)
+	}
+	return wire.AppendControl(dst, kindRefusal, body)
+}
+
+// beat returns the body of a ping or a pong. A pong repeats the number of its ping.
+func beat(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+
+// readGreeting reads one frame of the handshake and nothing behind it.
+func readGreeting(conn net.Conn) (wire.Kind, []byte, error) {
+	frame := make([]byte, 5, maxGreeting)
+	if _, err := io.ReadFull(conn, frame); err != nil {
+		return 0, nil, fmt.Errorf("read greeting: %w", err)
+	}
+	n, err := wire.FrameLen(frame)
+	if err != nil {
+		return 0, nil, fmt.Errorf("read greeting: %w", err)
+	}
+	if n > maxGreeting {
+		return 0, nil, fmt.Errorf("%w: %d bytes", errGreeting, n)
+	}
+	frame = frame[:n]
+	if _, err := io.ReadFull(conn, frame[5:]); err != nil {
+		return 0, nil, fmt.Errorf("read greeting: %w", err)
+	}
+	return wire.Control(frame)
+}
+
+// Guard keeps nodes that run from an old copy of their data directory off the links. Links call it from any goroutine, also under their locks.
+// So no method may wait, or call Links.
+type Guard interface {
+	// Status returns the status to send to a peer, in the handshake and with each ping.
+	Status(to object.NodeID) rollback.Status
+	// Admit takes in the status of a node of this cluster, which need not be a peer. It reports whether a connection with that node may begin.
+	Admit(from object.NodeID, s rollback.Status) bool
+}
+
+var errRolledBack = errors.New("peer: " + RefusedRollback.String())
+
+// sendStatusLocked queues this node's status, if it has one. REQUIRES: there is a connection out.
+func (k *link) sendStatusLocked() {
+	if s := k.links.guard.Status(k.id); s != (rollback.Status{}) {
+		k.queue.control(kindStatus, s.Append(nil))
+	}
+}
+
+// receiveStatus takes in a status frame. The connection stays, since the frame may be older than a round that the peer has passed meanwhile.
+// A peer that is rolled back learns that from this node's next status, and stops.
+func (k *link) receiveStatus(body []byte) error {
+	s, err := rollback.ParseStatus(body)
+	if err != nil {
+		return fmt.Errorf("%w: %w", wire.ErrUnknown, err)
+	}
+	k.links.guard.Admit(k.id, s)
+	return nil
+}
+
+// FeatureLevel returns the highest level that this node and a peer both had when they were last connected. known is false if they
+// have not been connected since this node started.
+func (l *Links) FeatureLevel(id object.NodeID) (level wire.FeatureLevel, known bool) {
+	k := (*l.links.Load())[id]
+	if k == nil || !k.greeted.Load() {
+		return 0, false
+	}
+	return wire.FeatureLevel(k.level.Load()), true
+}
+
+// RequiredBy returns the level that a peer required of all nodes when it was last connected.
+func (l *Links) RequiredBy(id object.NodeID) wire.FeatureLevel {
+	if k := (*l.links.Load())[id]; k != nil {
+		return wire.FeatureLevel(k.required.Load())
+	}
+	return 0
+}
+
+// TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.
+func (l *Links) TooOld(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	return k != nil && k.tooOld.Load()
+}
+
+// Unfinished reports whether the last attempt to connect to a peer failed with ErrUnfinished.
+func (l *Links) Unfinished(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	return k != nil && k.unfinished.Load()
+}
+
+// The reasons for refusing a peer because of its release. docs/design/network.md#feature-levels has the rules.
+var (
+	// ErrTooOld refuses a peer of a release before 0.8.
+	ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade that node. " +
+		"A running cluster must finish its upgrade to 0.8 first")
+	// ErrUnfinished refuses a peer of release 0.8 that may pass rows on to members of 0.7: neither side has recorded level 8.
+	ErrUnfinished = errors.New("it has not finished its upgrade to 0.8: start, upgrade or remove each member that is down or older than 0.8. " +
+		"If that node is joining, start it with this release")
+	// errOutdated refuses a peer after RequireLevel.
+	errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
+)
+
+// checkRelease returns why a peer with this greeting gets no link; nil if it gets one.
+func (l *Links) checkRelease(peer levels) error {
+	switch {
+	case peer.level < wire.FeatureLevel8:
+		return ErrTooOld
+	case l.outdated(peer.level):
+		return errOutdated
+	case peer.level == wire.FeatureLevel8 && max(peer.required, l.required()) < wire.FeatureLevel8:
+		return ErrUnfinished
+	}
+	return nil
+}
+
+// RequireLevel ends the connections of peers below a level, and refuses such peers from now on.
+func (l *Links) RequireLevel(level wire.FeatureLevel) {
+	l.minLevel.Store(uint32(level))
+	for _, k := range *l.links.Load() {
+		k.mu.Lock()
+		halves := []*half{k.in, k.out}
+		k.mu.Unlock()
+		closeAll(slices.DeleteFunc(halves, func(h *half) bool { return h == nil || !l.outdated(h.level) }))
+	}
+}
+
+func (l *Links) outdated(level wire.FeatureLevel) bool {
+	return level < l.required()
+}
+
+func (l *Links) required() wire.FeatureLevel { return wire.FeatureLevel(l.minLevel.Load()) }

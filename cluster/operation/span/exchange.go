@@ -1,0 +1,95 @@
+package span
+
+import (
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// exchange takes the steps of one window to their primaries, and each result to one follower. That is one round trip if this node is a
+// replica of all slots:
+//
+//	this node as a primary ── the peers as primaries, and as followers of this node ── the followers of the peers, usually this node
+//
+// Invariant: a follower's step comes after its primary's step. An earlier step could miss a write or a ballot that the primary lacks too.
+type exchange struct {
+	*stepper
+	calls []*Call
+	// patience is how long a node may take, and followerPatience the same for a peer that is no primary.
+	patience, followerPatience dynamo.Time
+	// These make the steps. The wave has the peers that are asked anyway. atFollower returns node 0 for a malformed result.
+	atPrimary  func(*Call, wave) wire.SlotStep
+	atFollower func(*wire.SlotStep, *wire.SlotResult, wave) (object.NodeID, wire.SlotStep)
+}
+
+// outcome is the durable result of a call's steps.
+type outcome struct {
+	result   *wire.SlotResult // the primary's; nil unless it has done its step
+	follower object.NodeID    // 0 unless it has done its step
+}
+
+func (o outcome) agreed() bool { return o.result != nil && o.follower != 0 }
+
+// run returns the outcomes by call.
+func (x *exchange) run(c Courier, h Host) []outcome {
+	var own, peers, last wave
+	x.room = (2*len(x.calls) + 2) / maxMultiReplicas // each slot has steps at two replicas
+	for i, call := range x.calls {
+		if to := x.primary(call.Slot); to != x.self {
+			x.add(&peers, to, x.atPrimary(call, nil), i)
+		}
+	}
+	for i, call := range x.calls {
+		if x.primary(call.Slot) == x.self {
+			x.add(&own, x.self, x.atPrimary(call, peers), i)
+		}
+	}
+	x.send(c, h.Now(), own, x.patience)
+	x.addFollowers(&peers, own)
+	x.send(c, h.Now(), peers, x.patience)
+	x.await(c, peers)
+	x.addFollowers(&last, peers)
+	x.send(c, h.Now(), last, x.patience)
+	x.await(c, last)
+	x.await(c, own)
+
+	outcomes := make([]outcome, len(x.calls))
+	for _, w := range [...]wave{own, peers, last} {
+		w.eachDone(func(call *MultiCall, i int) {
+			if o := &outcomes[call.items[i]]; forFollower(&call.Message.Steps[i]) {
+				o.follower = call.To
+			} else {
+				o.result = &call.Results[i]
+			}
+		})
+	}
+	steps, keys := 0, 0
+	for i, o := range outcomes {
+		if o.agreed() {
+			steps, keys = steps+1, keys+len(x.calls[i].Step.Keys)
+		}
+	}
+	countDone(h, steps, keys)
+	return outcomes
+}
+
+// addFollowers adds a step to a wave for each result of a primary in an earlier wave.
+func (x *exchange) addFollowers(w *wave, earlier wave) {
+	primaries := len(*w)
+	earlier.eachDone(func(call *MultiCall, i int) {
+		step := &call.Message.Steps[i]
+		if forFollower(step) {
+			return
+		}
+		if to, next := x.atFollower(step, &call.Results[i], *w); to != 0 {
+			x.add(w, to, next, call.items[i])
+		}
+	})
+	for _, call := range (*w)[primaries:] {
+		if call.To != x.self {
+			call.limit(x.followerPatience)
+		}
+	}
+}
+
+func forFollower(s *wire.SlotStep) bool { return s.Kind == wire.SlotCompare || s.Kind == wire.SlotVote }

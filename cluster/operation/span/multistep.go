@@ -1,0 +1,270 @@
+package span
+
+import (
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// A Call costs an operation in each partition that it passes. So a transaction on healthy replicas first tries multi-steps, which
+// take one message for each node and window of a phase, and no operation:
+//
+//	Lock              SlotLock at the primary ── SlotCompare at one follower
+//	Check             SlotCheck at the primary ── SlotVote at one follower
+//	Prepare, Commit   SlotPropose at the primary ── SlotVote at one follower
+//	Finish            SlotApply at all replicas ── SlotDrop at the primary, which at the home slot is Forget
+//	Release           SlotDrop at the primary
+//
+// A multi-step never waits for keys, merges or repairs. A slot whose step is declined or not answered continues with a Call.
+
+// Courier is the part of a Host that carries multi-steps.
+type Courier interface {
+	// Ring returns the ring in force; nil turns multi-steps off.
+	Ring() *ring.Ring
+	// Healthy reports whether a node, which may be this one, is reachable and neither sick nor overloaded.
+	Healthy(object.NodeID) bool
+	// Send sets the ID of the message, and sends it. If it is for this node, Send does the steps and sets the Results.
+	Send(*MultiCall)
+	// Await returns once the Results are set and their rows are durable. After the Budget of the message, it sets them to nil instead. It is
+	// called once for each call, perhaps on the Host that Detach passes. This node's clock has observed the reply by then.
+	Await(*MultiCall)
+	// Drop sends a drop to a node, which may be this one. The drop may wait briefly for another message, and may be lost.
+	Drop(to object.NodeID, d wire.SlotDrop)
+	// Flush sends the drops that wait.
+	Flush()
+}
+
+// MultiCall is the steps for one node.
+type MultiCall struct {
+	To      object.NodeID
+	Message wire.MultiStep
+	Results []wire.SlotResult
+	Owner   any // the Courier's
+
+	items []int // by step: the index of its slot in the list that the wave was made for
+}
+
+const (
+	// maxMultiReplicas is the most replicas of which the primary and one follower are a majority.
+	maxMultiReplicas = 3
+	// A window uses multi-steps if it has at most so many keys and bytes, and no range of more elements.
+	maxMultiKeys, maxMultiBytes, maxMultiRun = 256, 64 << 10, 64
+	// Each step raises these limits, so that a full window of usual keys qualifies.
+	keysPerStep, bytesPerStep = 2, 1536
+	// multiPatience is how long a node may take. A follower that only compares gets less time, since a Call can ask the other follower.
+	multiPatience, comparePatience = 400 * dynamo.Millisecond, 50 * dynamo.Millisecond
+)
+
+// stepper makes the multi-steps of one attempt, by one ring.
+type stepper struct {
+	ring     *ring.Ring
+	self     object.NodeID
+	template wire.MultiStep
+	healthy  []ring.NodeID // as far as the Courier was asked
+	room     int           // how many steps a new call will probably get
+	// silent says that a node has not answered. The attempt continues with Calls, or each window could wait for that node again.
+	silent bool
+}
+
+// newStepper returns nil if the transaction cannot use multi-steps.
+func newStepper(t *Transaction, id object.Stamp) *stepper {
+	r := t.courier.Ring()
+	if r == nil {
+		return nil
+	}
+	budget := max(min(t.Timeout/2, multiPatience)/dynamo.Millisecond, 1)
+	head := wire.Header{Epoch: uint64(r.Epoch()), Asker: t.Options.Inc, Budget: uint32(budget)}
+	return &stepper{ring: r, self: t.Options.ID, template: wire.MultiStep{Header: head, Attempt: id}}
+}
+
+func (s *stepper) replicas(slot object.Slot) []ring.NodeID { return s.ring.Lookup(ring.Slot(slot)) }
+
+func (s *stepper) primary(slot object.Slot) object.NodeID { return object.NodeID(s.replicas(slot)[0]) }
+
+func (s *stepper) near(id ring.NodeID) bool { return s.ring.DC(id) == s.ring.DC(ring.NodeID(s.self)) }
+
+// serves reports whether a slot may use multi-steps. Without a replica in this datacenter, Lock would cross to other datacenters twice.
+func (s *stepper) serves(c Courier, slot object.Slot) bool {
+	list := s.replicas(slot)
+	if len(list) < 2 || len(list) > maxMultiReplicas || len(s.ring.Moving(s.ring.PartitionOf(ring.Slot(slot)))) > 0 {
+		return false
+	}
+	for _, id := range list {
+		if slices.Contains(s.healthy, id) {
+			continue
+		}
+		if !c.Healthy(object.NodeID(id)) {
+			return false
+		}
+		s.healthy = append(s.healthy, id)
+	}
+	return slices.Contains(list, ring.NodeID(s.self)) || slices.ContainsFunc(list, s.near)
+}
+
+// follower chooses the follower that compares or votes: this node, else a node of this datacenter, else a node that the wave asks anyway.
+func (s *stepper) follower(slot object.Slot, w wave) object.NodeID {
+	followers := s.replicas(slot)[1:]
+	a, b := followers[int(slot)%len(followers)], followers[(int(slot)+1)%len(followers)]
+	switch {
+	case slices.Contains(followers, ring.NodeID(s.self)):
+		return s.self
+	case s.near(a) != s.near(b):
+		if s.near(b) {
+			a = b
+		}
+	case w.find(object.NodeID(b)) != nil:
+		a = b
+	}
+	return object.NodeID(a)
+}
+
+// wave is calls that are sent together, at most one for each node.
+type wave []*MultiCall
+
+func (w wave) find(to object.NodeID) *MultiCall {
+	if i := slices.IndexFunc(w, func(c *MultiCall) bool { return c.To == to }); i >= 0 {
+		return w[i]
+	}
+	return nil
+}
+
+// add adds a step for a node to a wave.
+func (s *stepper) add(w *wave, to object.NodeID, step wire.SlotStep, item int) {
+	c := w.find(to)
+	if c == nil {
+		c = &MultiCall{To: to, Message: s.template, items: make([]int, 0, s.room)}
+		c.Message.Steps, *w = make([]wire.SlotStep, 0, s.room), append(*w, c)
+	}
+	c.Message.Steps, c.items = append(c.Message.Steps, step), append(c.items, item)
+}
+
+// send sends a wave. The peers come first, so they work while this node does.
+func (s *stepper) send(c Courier, now object.HLC, w wave, patience dynamo.Time) {
+	for _, call := range w {
+		call.Message.HLC = now
+		call.limit(patience)
+		if call.To != s.self {
+			c.Send(call)
+		}
+	}
+	if own := w.find(s.self); own != nil {
+		c.Send(own)
+	}
+}
+
+func (c *MultiCall) limit(patience dynamo.Time) {
+	c.Message.Budget = min(c.Message.Budget, uint32(patience/dynamo.Millisecond))
+}
+
+func (s *stepper) await(c Courier, w wave) {
+	for _, call := range w {
+		c.Await(call)
+		s.silent = s.silent || call.Results == nil
+	}
+}
+
+// eachDone calls fn for the steps that were done.
+func (w wave) eachDone(fn func(c *MultiCall, step int)) {
+	for _, c := range w {
+		if len(c.Results) != len(c.items) {
+			continue
+		}
+		for i := range c.items {
+			if c.Results[i].Done {
+				fn(c, i)
+			}
+		}
+	}
+}
+
+// lockTogether runs a window of locks as multi-steps, if all of them qualify. It returns the calls that are left.
+func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
+	t := ls.t
+	if t.Attempts > 1 || t.lockLevel() != atQuorum() || ls.stepper != nil && ls.stepper.silent || !ls.firstAndSmall(calls) {
+		return calls, nil
+	}
+	s := newStepper(t, ls.id)
+	if s == nil || slices.ContainsFunc(calls, func(c *Call) bool { return !s.serves(t.courier, c.Slot) }) {
+		return calls, nil
+	}
+	ls.stepper = s
+	for i, o := range s.lock(t.courier, ls.host, calls) {
+		if !o.agreed() {
+			left = append(left, calls[i]) // it joins the hold, if there is one
+			continue
+		}
+		calls[i].Step.Reply, ls.crowded = o.result.Loan(), ls.crowded || o.result.Crowded
+		if err := ls.take(calls[i]); err != nil {
+			return nil, err
+		}
+		p := ls.bySlot[calls[i].Slot]
+		p.together, p.spare = true, calls[i]
+	}
+	return left, nil
+}
+
+// releaseUnchanged is release for slots without an entry.
+func (ls *loans) releaseUnchanged(parts []*part) {
+	var left []*part
+	for _, p := range parts {
+		if p.together {
+			ls.t.courier.Drop(p.lender, wire.SlotDrop{Attempt: ls.id, Slot: p.slot})
+		} else {
+			left = append(left, p)
+		}
+	}
+	if len(left) < len(parts) {
+		ls.t.courier.Flush()
+	}
+	ls.release(left)
+}
+
+// firstAndSmall reports whether locks are the first of their slots, and ask for little.
+func (ls *loans) firstAndSmall(calls []*Call) bool {
+	for _, c := range calls {
+		if c.Step.Token != 0 || c.Step.Batch != 0 {
+			return false
+		}
+		for _, w := range ls.bySlot[c.Slot].waiting {
+			if slices.ContainsFunc(w.elements, mayBeMany) {
+				return false
+			}
+		}
+	}
+	return areSmall(calls)
+}
+
+// areSmall reports whether the steps of a window fit into multi-steps, which get no more time for their size.
+func areSmall(calls []*Call) bool {
+	keys, bytes := 0, 0
+	for _, c := range calls {
+		keys, bytes = keys+len(c.Step.Keys), bytes+c.Step.Bytes()
+	}
+	return keys <= maxMultiKeys+keysPerStep*len(calls) && bytes <= maxMultiBytes+bytesPerStep*len(calls)
+}
+
+func mayBeMany(e object.ElementRef) bool {
+	if r := e.Run; r != nil {
+		return r.Most <= 0 || r.Most+r.Skip > maxMultiRun || r.Tally
+	}
+	return len(e.Sub) == 0 && !e.Count
+}
+
+// lock runs locks. Where a follower agrees, a majority has the lent rows.
+func (s *stepper) lock(c Courier, h Host, calls []*Call) []outcome {
+	s.template.Patience, s.template.Lasts, s.template.Home = calls[0].Step.Patience, calls[0].Step.Lasts, calls[0].Step.Home
+	x := exchange{stepper: s, calls: calls, patience: multiPatience, followerPatience: comparePatience}
+	x.atPrimary = func(call *Call, _ wave) wire.SlotStep {
+		return wire.SlotStep{Kind: wire.SlotLock, Slot: call.Slot, Keys: call.Step.Keys}
+	}
+	x.atFollower = func(step *wire.SlotStep, r *wire.SlotResult, w wave) (object.NodeID, wire.SlotStep) {
+		if len(r.Digests) != len(step.Keys) {
+			return 0, wire.SlotStep{}
+		}
+		return s.follower(step.Slot, w), wire.SlotStep{Kind: wire.SlotCompare, Slot: step.Slot, Keys: step.Keys, Digests: r.Digests}
+	}
+	return x.run(c, h)
+}

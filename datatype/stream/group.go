@@ -1,0 +1,163 @@
+package stream
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// The rows of consumer groups, with name = u32 length | bytes, and members = the group's name | generation u64:
+//
+//	sub                                     value
+//	7 | 'g' | the group's name, bare        group: generation u64 | progress | uvarint entries read + 1
+//	7 | 'c' | members | consumer, bare      consumer: uvarint seen time + 1 | uvarint active time + 1
+//	7 | 'p' | members | id                  pending entry: uvarint delivery time | uvarint deliveries | consumer, bare
+//	7 | 'o' | members | consumer name | id  owned row: empty
+//
+// The pending row says who owns an entry. Owned rows are an index of that, and a split can leave some that are stale.
+//
+// Invariant: an operation that writes or drops an owned row also writes or drops its pending row, and an operation that writes a pending row
+// also writes its owned row. So after any merge each pending entry has the owned row of its owner.
+
+// Unknown is a number of entries read, a lag or an active time that is not known.
+const Unknown = -1
+
+// Group is the row of a consumer group.
+type Group struct {
+	Name []byte
+	// Generation tells the group's rows from those of an earlier group of the same name.
+	Generation uint64
+	Progress
+	// EntriesRead is Redis's entries-read, or Unknown.
+	EntriesRead int64
+}
+
+// NewGroup returns a group that delivers the entries above last. generation is random, and the same in all evaluations of the operation:
+// later commands of a transaction read rows that are named by it.
+func NewGroup(name []byte, generation uint64, last ID, entriesRead int64) Group {
+	return Group{Name: name, Generation: generation, Progress: NewProgress(last), EntriesRead: entriesRead}
+}
+
+// GroupSub returns the sub of a group's row.
+func GroupSub(name []byte) []byte {
+	return append(append(make([]byte, 0, 2+len(name)), object.SubStreamState, SubGroup), name...)
+}
+
+// Groups returns the subs of all groups, which sort by name.
+func Groups() object.Span { return prefixed(GroupSub(nil)) }
+
+// GroupOf decodes the row of a group. The group points into sub.
+func GroupOf(sub, value []byte) Group {
+	d := decoder{b: value}
+	g := Group{Name: sub[2:], Generation: uint64(d.writer())}
+	g.Progress, d.b, _ = DecodeProgress(d.b)
+	g.EntriesRead = int64(d.uvarint() - 1)
+	return g
+}
+
+// Value returns the value of the group's row.
+func (g *Group) Value() []byte {
+	b := g.Append(binary.BigEndian.AppendUint64(make([]byte, 0, 64), g.Generation))
+	return binary.AppendUvarint(b, uint64(g.EntriesRead)+1)
+}
+
+func appendName(dst, name []byte) []byte {
+	return append(binary.BigEndian.AppendUint32(dst, uint32(len(name))), name...)
+}
+
+// members returns the beginning of the subs of the group's rows of one kind, with spare capacity.
+func (g *Group) members(kind byte, spare int) []byte {
+	b := append(make([]byte, 0, g.membersLen()+spare), object.SubStreamState, kind)
+	return binary.BigEndian.AppendUint64(appendName(b, g.Name), g.Generation)
+}
+
+func (g *Group) membersLen() int { return 2 + 4 + len(g.Name) + 8 }
+
+// Members returns the subs of the group's rows of one kind: SubConsumer, SubPending or SubOwned.
+func (g *Group) Members(kind byte) object.Span { return prefixed(g.members(kind, 0)) }
+
+// MembersOf returns the beginning of the Group.Members that the sub of a consumer, a pending entry or an owned row belongs to.
+func MembersOf(sub []byte) []byte { return sub[:2+4+binary.BigEndian.Uint32(sub[2:])+8] }
+
+// MembersEver is Group.Members for all generations of a name.
+func MembersEver(name []byte, kind byte) object.Span {
+	return prefixed(appendName([]byte{object.SubStreamState, kind}, name))
+}
+
+// prefixed returns the subs that begin with prefix.
+func prefixed(prefix []byte) object.Span {
+	end := slices.Clone(prefix)
+	for end[len(end)-1] == 0xff { // the type byte is less
+		end = end[:len(end)-1]
+	}
+	end[len(end)-1]++
+	return object.Span{Lo: prefix, Hi: end}
+}
+
+// Consumer is the row of a consumer. Times are in ms since the Unix epoch.
+type Consumer struct {
+	Name []byte
+	// Seen is when it last tried to read or claim. Active is when it last got an entry, or Unknown.
+	Seen, Active int64
+}
+
+// ConsumerSub returns the sub of a consumer's row. Consumers sort by name.
+func (g *Group) ConsumerSub(name []byte) []byte {
+	return append(g.members(SubConsumer, len(name)), name...)
+}
+
+// ConsumerOf decodes the row of one of the group's consumers. The consumer points into sub.
+func (g *Group) ConsumerOf(sub, value []byte) Consumer {
+	d := decoder{b: value}
+	return Consumer{Name: sub[g.membersLen():], Seen: int64(d.uvarint() - 1), Active: int64(d.uvarint() - 1)}
+}
+
+// Value returns the value of the consumer's row.
+func (c *Consumer) Value() []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(make([]byte, 0, 16), uint64(c.Seen)+1), uint64(c.Active)+1)
+}
+
+// Pending is an entry that was delivered and not acknowledged. It has two rows: Value under PendingSub, and nothing under OwnedSub.
+type Pending struct {
+	ID       ID
+	Consumer []byte
+	// Time is that of the last delivery, in ms since the Unix epoch.
+	Time       int64
+	Deliveries int64
+}
+
+// PendingSub returns the sub of a pending entry.
+func (g *Group) PendingSub(id ID) []byte { return id.Append(g.members(SubPending, IDLen+1)) }
+
+// OwnedSub returns the sub of a pending entry among those of its consumer.
+func (g *Group) OwnedSub(consumer []byte, id ID) []byte {
+	return id.Append(appendName(g.members(SubOwned, 4+len(consumer)+IDLen+1), consumer))
+}
+
+// PendingBetween returns the subs of the pending entries from one id to another, both inclusive.
+func (g *Group) PendingBetween(from, to ID) object.Span {
+	return object.Span{Lo: g.PendingSub(from), Hi: append(g.PendingSub(to), 0)}
+}
+
+// OwnedBetween is PendingBetween for the owned rows of a consumer.
+func (g *Group) OwnedBetween(consumer []byte, from, to ID) object.Span {
+	return object.Span{Lo: g.OwnedSub(consumer, from), Hi: append(g.OwnedSub(consumer, to), 0)}
+}
+
+// PendingID returns the id in the sub of a pending row or an owned row.
+func PendingID(sub []byte) ID { return IDOf(sub[len(sub)-IDLen:]) }
+
+// PendingOf decodes a pending row. The result points into value.
+func PendingOf(sub, value []byte) Pending {
+	d := decoder{b: value}
+	p := Pending{ID: PendingID(sub), Time: int64(d.uvarint()), Deliveries: int64(d.uvarint())}
+	p.Consumer = d.b
+	return p
+}
+
+// Value returns the value of the pending row.
+func (p *Pending) Value() []byte {
+	b := binary.AppendUvarint(make([]byte, 0, 10+len(p.Consumer)), uint64(p.Time))
+	return append(binary.AppendUvarint(b, uint64(p.Deliveries)), p.Consumer...)
+}

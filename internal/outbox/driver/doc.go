@@ -1,2 +1,0 @@
-// Package driver runs the relays of a node's outbox with goroutines, timers, the store and the links.
-package driver

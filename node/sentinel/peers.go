@@ -1,0 +1,127 @@
+package sentinel
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server"
+)
+
+const (
+	// clientsTimeout is the wait for one page of another node's answer. Without an answer, that node's clients are left out.
+	clientsTimeout = time.Second
+	// questionsAtOnce limits the questions under way to one node, which has few handlers for all kinds of questions. A further
+	// question waits for at most clientsTimeout.
+	questionsAtOnce = 2
+	// overloadPause is the wait before a question that a busy node has refused is sent again.
+	overloadPause = 10 * time.Millisecond
+)
+
+// Peers makes the data ports of all nodes look like one server to CLIENT LIST, CLIENT KILL and CLIENT UNBLOCK. Any goroutine may use it.
+type Peers struct {
+	asker     Asker
+	reachable func() []object.NodeID
+	log       *slog.Logger
+
+	mu    sync.Mutex
+	slots map[object.NodeID]chan struct{} // one element for each question under way
+}
+
+// NewPeers returns the peers of a node, and answers their questions. serving returns nil while the node starts.
+func NewPeers(e *ask.Exchange, serving func() *server.Server, log *slog.Logger) *Peers {
+	e.Handle(ask.Clients, func(_ object.NodeID, body []byte) ([]byte, error) { return answerPeer(serving(), body) })
+	return &Peers{asker: e, reachable: e.Peers, log: log}
+}
+
+func answerPeer(srv *server.Server, body []byte) ([]byte, error) {
+	if srv == nil {
+		return nil, nil
+	}
+	var q server.ClientQuery
+	if err := json.Unmarshal(body, &q); err != nil {
+		return nil, fmt.Errorf("read a question about clients: %w", err)
+	}
+	a, err := server.ClientsOf(srv).Answer(q)
+	if err != nil {
+		return nil, fmt.Errorf("answer a question about clients: %w", err)
+	}
+	return json.Marshal(a)
+}
+
+// Ask is server.Options.AskPeers. It asks all reachable nodes at once, and leaves out a node that fails.
+func (p *Peers) Ask(q server.ClientQuery) (sum server.ClientAnswer) {
+	nodes := p.reachable()
+	answers := make([]server.ClientAnswer, len(nodes))
+	var asked sync.WaitGroup
+	for i, slots := range p.slotsOf(nodes) {
+		asked.Go(func() {
+			var err error
+			if answers[i], err = p.askNode(nodes[i], slots, q); err != nil {
+				p.log.Warn("a CLIENT command may have missed the clients of another node", "node", fmt.Sprintf("%016x", uint64(nodes[i])), "err", err)
+			}
+		})
+	}
+	asked.Wait()
+	for _, a := range answers {
+		sum.Lines = append(sum.Lines, a.Lines...)
+		sum.Count += a.Count
+	}
+	return sum
+}
+
+// slotsOf returns the slots of each node, and deletes the slots of all other nodes.
+func (p *Peers) slotsOf(nodes []object.NodeID) []chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	list, kept := make([]chan struct{}, len(nodes)), make(map[object.NodeID]chan struct{}, len(nodes))
+	for i, id := range nodes {
+		if list[i] = p.slots[id]; list[i] == nil {
+			list[i] = make(chan struct{}, questionsAtOnce)
+		}
+		kept[id] = list[i]
+	}
+	p.slots = kept
+	return list
+}
+
+// askNode returns all pages of a node's answer. With an error, it returns the pages that have arrived.
+func (p *Peers) askNode(to object.NodeID, slots chan struct{}, q server.ClientQuery) (sum server.ClientAnswer, err error) {
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+	case <-time.After(clientsTimeout):
+		return sum, fmt.Errorf("wait for earlier questions: %w", ask.ErrNoAnswer)
+	}
+	for {
+		page, err := p.askPage(to, q)
+		if err != nil {
+			return sum, err
+		}
+		sum.Lines = append(sum.Lines, page.Lines...)
+		sum.Count += page.Count
+		if page.Next <= q.After {
+			return sum, nil
+		}
+		q.After = page.Next
+	}
+}
+
+func (p *Peers) askPage(to object.NodeID, q server.ClientQuery) (page server.ClientAnswer, err error) {
+	question, _ := json.Marshal(q) // bytes and numbers always encode
+	deadline := time.Now().Add(clientsTimeout)
+	body, err := p.asker.Ask(to, ask.Clients, question, clientsTimeout)
+	for errors.Is(err, ask.ErrOverloaded) && time.Until(deadline) > overloadPause { // the node has not run the command
+		<-time.After(overloadPause)
+		body, err = p.asker.Ask(to, ask.Clients, question, time.Until(deadline))
+	}
+	if err == nil && len(body) > 0 { // a node that is no Sentinel, or does not know the question, answers nothing
+		err = json.Unmarshal(body, &page)
+	}
+	return page, err
+}

@@ -1,0 +1,185 @@
+package executor
+
+import (
+	"github.com/rondokv/rondo/cluster/route"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// Transaction runs the operations on keys of one EXEC. Call Plan for each command on keys, then Route, and then Run for each segment of
+// the queue. The caller runs all other commands between the segments.
+type Transaction struct {
+	// Plans has one element for each queued command.
+	Plans []Plan
+
+	x       *Executor
+	watched []command.Watched // nil once they are compared
+	at      Location          // of the operations and the watched keys
+	hasKeys bool
+	bySlot  bool
+	linear  bool
+	begun   bool // a segment or a write has run, so maxmemory refuses no later part
+	failed  bool
+}
+
+// Plan is how a queued command runs, and its result. The zero Plan runs nothing.
+type Plan struct {
+	Invocation
+	Result
+	// Op is nil if the command was split, or needs no keys.
+	Op command.Op
+	// Keyless is a script that has ended without touching a key. The caller publishes its messages with command.Conclude.
+	Keyless command.Op
+	// Refused marks a command that got its reply from Refuse.
+	Refused bool
+
+	at      Location
+	scatter *Scatter
+}
+
+// Refuse answers the command with an error, instead of running it.
+func (p *Plan) Refuse(why resp.Error) { *p = Plan{Result: Result{Reply: why.Value()}, Refused: true} }
+
+// OnKeys reports whether the command has an operation, whole or in parts.
+func (p *Plan) OnKeys() bool { return p.Op != nil || p.scatter != nil }
+
+// Report returns which commands the plan's script has run; nil if there is no script, or its operation has failed.
+func (p *Plan) Report() *command.Report {
+	switch {
+	case p.Outcome != Done:
+		return nil
+	case p.Keyless != nil:
+		return command.ReportOf(p.Keyless)
+	}
+	return command.ReportOf(p.Op)
+}
+
+// NewTransaction returns a transaction of so many commands. It runs only if the watched keys still have their versions.
+func (x *Executor) NewTransaction(commands int, watched []command.Watched) Transaction {
+	x.pipeline.running = transactionStep()
+	x.pass.nextCommand()
+	tx := Transaction{x: x, Plans: make([]Plan, commands), watched: watched}
+	for i := range watched {
+		tx.AddSlot(x.shared.slotOf(watched[i].Key))
+	}
+	return tx
+}
+
+// AddSlot counts a slot among those of the transaction.
+func (tx *Transaction) AddSlot(slot object.Slot) {
+	if !tx.hasKeys {
+		tx.hasKeys, tx.at.Slot = true, slot
+	}
+	tx.at.Several = tx.at.Several || slot != tx.at.Slot
+}
+
+// Slot returns the transaction's slot, if it has exactly one.
+func (tx *Transaction) Slot() (object.Slot, bool) { return tx.at.Slot, tx.hasKeys && !tx.at.Several }
+
+// Plan parses command i, and probes it if it is a script. The options are those of RunScript. An error refuses the whole transaction.
+func (tx *Transaction) Plan(i int, c Invocation, options command.Options) resp.Error {
+	x, plan := tx.x, &tx.Plans[i]
+	*plan = Plan{Invocation: c}
+	op, reply := c.Parse()
+	if op == nil {
+		plan.Reply = reply
+		return ""
+	}
+	if p := ProgramOf(op); p != nil {
+		options.Admission, options.Spans = command.Admitted, true // a probe writes nothing
+		x.applyOptions(p, options)
+		reply, ended := x.probe(p)
+		if ended {
+			plan.Reply, plan.Keyless = reply, p
+			return ""
+		}
+		for _, k := range p.Declared() { // or EXEC could redirect a client that has chosen its node by these keys
+			tx.AddSlot(x.shared.slotOf(k))
+		}
+	}
+	keys := op.Reads().Keys
+	if bad := x.Disputed(keys); bad != "" {
+		return bad
+	}
+	plan.Op, plan.at = op, x.Locate(keys)
+	tx.AddSlot(plan.at.Slot)
+	tx.at.Several = tx.at.Several || plan.at.Several
+	return ""
+}
+
+// Route decides whether the transaction runs slot by slot. maySplit is false for a client that relies on all or nothing.
+func (tx *Transaction) Route(maySplit bool) {
+	x := tx.x
+	levels := x.Levels.Current()
+	if x.Levels.dependOnKeys() {
+		levels = x.Levels.forKeys(x.Topology, tx.keys(), tx.at.Slot)
+	}
+	write := tx.writes()
+	op := route.Operation{Write: write, Level: levelOf(levels, write), SeveralSlots: tx.at.Several, Compound: true}
+	if maySplit && tx.divisible() {
+		op.Split = route.BelowQuorum
+	}
+	tx.linear, tx.bySlot = levels.Linear(op.Write), x.choose(&op, tx.at.Slot).Path == route.BySlot
+	if !tx.bySlot {
+		return
+	}
+	x.shared.opt.Totals.SplitMulti.Add(1)
+	for i := range tx.Plans {
+		if p := &tx.Plans[i]; p.at.Several {
+			p.Op = nil
+			p.scatter, p.Reply = p.split(x.shared.opt.Layout)
+		}
+	}
+}
+
+// BySlot reports whether the transaction runs slot by slot.
+func (tx *Transaction) BySlot() bool { return tx.bySlot }
+
+// Linear reports whether the transaction is at LINEAR.
+func (tx *Transaction) Linear() bool { return tx.linear }
+
+// Failed reports whether the node has failed to run a part of the transaction.
+func (tx *Transaction) Failed() bool { return tx.failed }
+
+// HasScript reports whether the transaction has a script that touches keys.
+func (tx *Transaction) HasScript() bool {
+	for i := range tx.Plans {
+		if ProgramOf(tx.Plans[i].Op) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// divisible reports whether the transaction could run slot by slot. A script may touch any slot, so it must keep its place in the order.
+func (tx *Transaction) divisible() bool {
+	for i := range tx.Plans {
+		if p := &tx.Plans[i]; p.at.Several && p.Command.Split == command.SplitNone {
+			return false
+		}
+	}
+	return len(tx.watched) == 0 && !tx.HasScript()
+}
+
+// keys returns the keys that the transaction is known to touch or watch.
+func (tx *Transaction) keys() (keys []object.KeyRef) {
+	for i := range tx.Plans {
+		if op := tx.Plans[i].Op; op != nil {
+			keys = append(keys, op.Reads().Keys...)
+		}
+	}
+	for i := range tx.watched {
+		keys = append(keys, tx.watched[i].Key)
+	}
+	return keys
+}
+
+func (tx *Transaction) writes() bool {
+	for i := range tx.Plans {
+		if p := &tx.Plans[i]; p.OnKeys() && p.Command.Write {
+			return true
+		}
+	}
+	return false
+}

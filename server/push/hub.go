@@ -1,0 +1,339 @@
+package push
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/routing/topology"
+)
+
+// topics is the length of an array that is indexed by pubsub.Topic.
+const topics = 4
+
+// Hub holds the subscriptions of this node's clients, and delivers published messages to them. Its methods may be
+// called concurrently.
+//
+// A subscription is cluster-wide if its client uses the cluster as a single server. Such a client also receives the
+// keyspace notifications of other nodes, and keeps its shard channels when their slots move.
+type Hub struct {
+	exchange *pubsub.Exchange
+	pairs    pairs
+	sorter   sorter
+
+	mu    sync.RWMutex
+	names [topics]map[string]*audience
+}
+
+// audience holds the subscribers of one channel or pattern.
+type audience struct {
+	topic       pubsub.Topic
+	name        string
+	clients     map[*Outbox]bool // true if the subscription is cluster-wide
+	clusterWide int              // the number of cluster-wide subscriptions
+}
+
+func (a *audience) interest() pubsub.Interest {
+	return pubsub.Interest{Topic: a.topic, Name: a.name, Clients: len(a.clients), Whole: a.clusterWide}
+}
+
+// NewHub returns a hub that reaches the other nodes through exchange, and receives their messages.
+func NewHub(exchange *pubsub.Exchange) *Hub {
+	h := &Hub{exchange: exchange}
+	for t := range h.names {
+		h.names[t] = make(map[string]*audience)
+	}
+	h.pairs.deliver = func(m *pubsub.Message) { h.deliverInOrder(m, false) }
+	h.sorter.deliver = func(m *pubsub.Message, local bool) { h.deliver(m, local) }
+	h.exchange.Attend(pubsub.User{
+		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },
+		Deliver: func(m *pubsub.Message) { h.receive(m, false) },
+		Slot:    command.Slot,
+		Down:    h.pairs.flush,
+	})
+	return h
+}
+
+// Publish sends a message to its subscribers on all nodes. It returns their numbers on this node and on the other nodes.
+func (h *Hub) Publish(m *pubsub.Message) (local, remote int) {
+	return h.receive(m, true), h.exchange.Publish(m)
+}
+
+// Receivers returns what Publish would return, and sends nothing. remote counts only one other node, unless that is 0.
+func (h *Hub) Receivers(m *pubsub.Message, node object.NodeID) (local, remote int) {
+	return h.count(m), h.exchange.Receivers(m, node)
+}
+
+// count returns how many subscriptions at this node get a message that arrives from another node.
+func (h *Hub) count(m *pubsub.Message) (n int) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	add := func(a *audience) {
+		if m.Event {
+			n += a.clusterWide
+		} else {
+			n += len(a.clients)
+		}
+	}
+	if a := h.names[m.Topic][string(m.Name)]; a != nil {
+		add(a)
+	}
+	for pattern, a := range h.names[pubsub.Pattern] {
+		if m.Topic == pubsub.Channel && resp.Match([]byte(pattern), m.Name, false) {
+			add(a)
+		}
+	}
+	return n
+}
+
+// receive is deliverInOrder, except that it delivers only one of an original and its copy. It returns 0 for a copy.
+func (h *Hub) receive(m *pubsub.Message, local bool) (clients int) {
+	if m.ID == 0 {
+		return h.deliverInOrder(m, local)
+	}
+	wanted := h.count(m) > 0
+	if m.Copy != pubsub.Original {
+		h.pairs.copy(new(*m), wanted) // without the clone, every message would be on the heap
+		return 0
+	}
+	first := h.pairs.original(m.ID, wanted)
+	if first {
+		return h.deliverInOrder(m, local)
+	}
+	if m.Event {
+		h.sorter.replace(m, local)
+	}
+	return 0
+}
+
+// deliverInOrder is deliver, except that an event may wait for the events of earlier writes. The result is 0 then.
+func (h *Hub) deliverInOrder(m *pubsub.Message, local bool) (clients int) {
+	if !m.Event || !h.sorter.mayHold(m) {
+		return h.deliver(m, local)
+	}
+	if h.count(&pubsub.Message{Topic: m.Topic, Name: m.Name}) > 0 { // of any port
+		h.sorter.add(m, local)
+	}
+	return 0
+}
+
+// anySubscribers reports whether any client of the cluster may receive keyspace notifications.
+func (h *Hub) anySubscribers() bool {
+	h.mu.RLock()
+	local := len(h.names[pubsub.Channel]) > 0 || len(h.names[pubsub.Pattern]) > 0
+	h.mu.RUnlock()
+	return local || h.exchange.Wanted()
+}
+
+// deliver queues a message for this node's subscribers, and returns their number. local is false for a message from
+// another node.
+func (h *Hub) deliver(m *pubsub.Message, local bool) (clients int) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	name, payload := resp.Bulk(m.Name), resp.Bulk(m.Payload)
+	send := func(a *audience, p *frame) {
+		all := subscribers{a.interest(), h.exchange}
+		for o, clusterWide := range a.clients {
+			if !m.Event || o.getsEvent(m, local, clusterWide, all) {
+				o.putShared(p.bytes(o.Protocol()), len(a.clients))
+				clients++
+			}
+		}
+	}
+	if a := h.names[m.Topic][string(m.Name)]; a != nil {
+		word := "message"
+		if m.Topic == pubsub.Shard {
+			word = "smessage"
+		}
+		send(a, newFrame(resp.BulkString(word), name, payload))
+	}
+	if m.Topic != pubsub.Channel {
+		return clients
+	}
+	for pattern, a := range h.names[pubsub.Pattern] {
+		if resp.Match([]byte(pattern), m.Name, false) {
+			send(a, newFrame(resp.BulkString("pmessage"), resp.BulkString(pattern), name, payload))
+		}
+	}
+	return clients
+}
+
+// Subscribe adds subscriptions. The client must get the reply only when the other nodes know of them, so that it receives every message
+// that is published after the reply. The announcement may be nil. REQUIRES: o.Held, which keeps the messages behind the reply.
+func (h *Hub) Subscribe(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) (_ resp.Value, announcement *pubsub.Told) {
+	var reply []byte
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var changes []pubsub.Interest
+	for _, n := range names {
+		name := string(n)
+		if _, has := o.names[t][name]; !has {
+			o.names[t][name] = struct{}{}
+			o.count[t].Add(1)
+			a := h.names[t][name]
+			if a == nil {
+				a = &audience{topic: t, name: name, clients: make(map[*Outbox]bool)}
+				h.names[t][name] = a
+			}
+			a.clients[o] = clusterWide
+			if clusterWide {
+				a.clusterWide++
+			}
+			changes = append(changes, a.interest())
+		}
+		reply = appendConfirmation(reply, o, t, "subscribe", n)
+	}
+	return resp.Encoded(reply), h.announceLocked(changes)
+}
+
+// Unsubscribe removes subscriptions, or all of a kind if names is empty, and returns the reply.
+func (h *Hub) Unsubscribe(o *Outbox, t pubsub.Topic, names [][]byte) resp.Value {
+	if len(names) == 0 {
+		names = h.namesOf(o, t)
+	}
+	if len(names) == 0 {
+		return resp.Encoded(appendConfirmation(nil, o, t, "unsubscribe", nil))
+	}
+	var reply []byte
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var changes []pubsub.Interest
+	for _, n := range names {
+		changes = h.removeLocked(changes, o, t, string(n))
+		reply = appendConfirmation(reply, o, t, "unsubscribe", n)
+	}
+	h.announceLocked(changes)
+	return resp.Encoded(reply)
+}
+
+// removeLocked removes one subscription, if the client has it, and appends the change for the other nodes.
+func (h *Hub) removeLocked(changes []pubsub.Interest, o *Outbox, t pubsub.Topic, name string) []pubsub.Interest {
+	if _, has := o.names[t][name]; !has {
+		return changes
+	}
+	delete(o.names[t], name)
+	o.count[t].Add(-1)
+	a := h.names[t][name]
+	if a.clients[o] {
+		a.clusterWide--
+	}
+	delete(a.clients, o)
+	if len(a.clients) == 0 {
+		delete(h.names[t], name)
+	}
+	return append(changes, a.interest())
+}
+
+func (h *Hub) announceLocked(changes []pubsub.Interest) *pubsub.Told {
+	if len(changes) == 0 {
+		return nil
+	}
+	return h.exchange.Tell(changes)
+}
+
+// namesOf returns the sorted channels or patterns to which a client has subscribed.
+func (h *Hub) namesOf(o *Outbox, t pubsub.Topic) [][]byte {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	var all [][]byte
+	for _, name := range slices.Sorted(maps.Keys(o.names[t])) {
+		all = append(all, []byte(name))
+	}
+	return all
+}
+
+// AllAllowed reports whether allowed accepts every subscription of a client.
+func (h *Hub) AllAllowed(o *Outbox, allowed func(name []byte, pattern bool) bool) bool {
+	if !o.Subscribed() {
+		return true
+	}
+	for t := range pubsub.Topic(topics) {
+		for _, name := range h.namesOf(o, t) {
+			if !allowed(name, t == pubsub.Pattern) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// UnsubscribeAll removes all subscriptions of a client.
+func (h *Hub) UnsubscribeAll(o *Outbox) {
+	if !o.Subscribed() {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var changes []pubsub.Interest
+	for t := range o.names {
+		for name := range o.names[t] {
+			changes = h.removeLocked(changes, o, pubsub.Topic(t), name)
+		}
+	}
+	h.announceLocked(changes)
+}
+
+// Subscribers returns how many clients of this node have subscribed to a channel or pattern.
+func (h *Hub) Subscribers(t pubsub.Topic, name []byte) int {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	if a := h.names[t][string(name)]; a != nil {
+		return len(a.clients)
+	}
+	return 0
+}
+
+// Count returns how many channels or patterns have subscribers on this node.
+func (h *Hub) Count(t pubsub.Topic) int {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	return len(h.names[t])
+}
+
+// list returns the sorted channels or patterns that have subscribers within a reach.
+func (h *Hub) list(t pubsub.Topic, r Reach) []string {
+	all := make(map[string]struct{})
+	h.mu.RLock()
+	for name := range h.names[t] {
+		all[name] = struct{}{}
+	}
+	h.mu.RUnlock()
+	add := func(name string) { all[name] = struct{}{} }
+	if r.All {
+		h.exchange.Each(t, add)
+	}
+	for _, node := range r.Nodes {
+		h.exchange.EachAt(node, t, add)
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// DropMoved ends the subscriptions to shard channels whose slots have left this node, as a Redis Cluster does.
+func (h *Hub) DropMoved(t *topology.Topology) {
+	if t.Standalone() {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var changes []pubsub.Interest
+	for name, a := range h.names[pubsub.Shard] {
+		if p := t.Place(command.Slot([]byte(name))); p.Local || p.Primary == t.SelfIndex {
+			continue
+		}
+		for o, clusterWide := range a.clients {
+			if clusterWide {
+				continue
+			}
+			changes = h.removeLocked(changes, o, pubsub.Shard, name)
+			o.Put(appendConfirmation(nil, o, pubsub.Shard, "unsubscribe", []byte(name)))
+		}
+	}
+	h.announceLocked(changes)
+}
+
+// Lost returns the number of messages that were lost between nodes.
+func (h *Hub) Lost() int64 { return h.exchange.Lost() }

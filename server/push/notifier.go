@@ -1,0 +1,214 @@
+package push
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// Notifier publishes keyspace notifications. Its methods may be called concurrently, and never wait. The zero Notifier
+// publishes nothing.
+type Notifier struct {
+	classes atomic.Uint32 // of type command.EventClass
+	feed    atomic.Uint32 // the classes of the change feed
+	byKey   atomic.Bool   // the letter K
+	byEvent atomic.Bool   // the letter E
+	hub     atomic.Pointer[Hub]
+
+	mu         sync.Mutex // orders the changes of the letters
+	configured bool       // this node has had letters of its own
+}
+
+// Attach sets the hub that delivers the notifications.
+func (n *Notifier) Attach(h *Hub) {
+	n.hub.Store(h)
+	h.exchange.WatchEvents(n.inherit)
+}
+
+// Configure applies a value of notify-keyspace-events. It ignores the letters of events that Rondo does not have.
+func (n *Notifier) Configure(text string) {
+	n.mu.Lock()
+	if n.configured = n.configured || text != ""; n.configured {
+		n.applyLocked(text)
+	}
+	n.mu.Unlock()
+	if h := n.hub.Load(); h != nil {
+		h.exchange.AnnounceEvents(text)
+	}
+}
+
+// inherit applies the letters of the other nodes, if this node was started without any. Otherwise their subscribers would miss the
+// events of this node's keys.
+func (n *Notifier) inherit(letters string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.configured {
+		n.applyLocked(letters)
+	}
+}
+
+func (n *Notifier) applyLocked(text string) {
+	classes := uint32(command.EventClassesOf(text))
+	n.byKey.Store(strings.Contains(text, "K"))
+	n.byEvent.Store(strings.Contains(text, "E"))
+	if !strings.ContainsAny(text, "KE") {
+		classes = 0
+	}
+	n.classes.Store(classes)
+}
+
+// Classes returns the classes of events that are published. n may be nil.
+func (n *Notifier) Classes() command.EventClass {
+	if n == nil {
+		return 0
+	}
+	return command.EventClass(n.classes.Load())
+}
+
+// SetFeed sets the classes of events that operations note for the change feed.
+func (n *Notifier) SetFeed(classes command.EventClass) { n.feed.Store(uint32(classes)) }
+
+// Noted returns the classes of events that operations must note. n may be nil.
+func (n *Notifier) Noted() command.EventClass {
+	if n == nil {
+		return 0
+	}
+	return command.EventClass(n.classes.Load() | n.feed.Load())
+}
+
+// EventsOf returns the published events of an operation's latest evaluation. n may be nil.
+func (n *Notifier) EventsOf(op command.Op) []command.Event {
+	classes := n.Classes()
+	if classes == 0 {
+		return nil
+	}
+	o, ok := op.(command.Eventful)
+	if !ok {
+		return nil
+	}
+	events, unwanted := o.Events(), func(e command.Event) bool { return e.Class&classes == 0 }
+	if slices.ContainsFunc(events, unwanted) {
+		return slices.DeleteFunc(slices.Clone(events), unwanted)
+	}
+	return events
+}
+
+// NotifyOp publishes the events of an operation. n may be nil.
+func (n *Notifier) NotifyOp(op command.Op) { n.Notify(n.EventsOf(op), Tag{}) }
+
+// NotifyWrite is NotifyOp for a write that has no copies.
+func (n *Notifier) NotifyWrite(op command.Op, order object.WriteOrder) {
+	if events := n.EventsOf(op); len(events) > 0 {
+		n.Notify(events, Tag{Order: n.Sendable(order)})
+	}
+}
+
+// Sendable returns an order if all members can read it, and else the zero order. n may be nil.
+func (n *Notifier) Sendable(order object.WriteOrder) object.WriteOrder {
+	if n == nil {
+		return object.WriteOrder{}
+	}
+	if h := n.hub.Load(); h == nil || !h.exchange.UpgradeFinished() {
+		return object.WriteOrder{}
+	}
+	return order
+}
+
+// Tag pairs the events and messages of one write with their copies, and orders the events.
+type Tag struct {
+	// ID is random. The IDs of the events count up from it, and those of the messages count down. 0: there are no copies.
+	ID   uint64
+	Copy pubsub.Copy
+	// Order is a result of Notifier.Sendable.
+	Order object.WriteOrder
+}
+
+// at returns the ID of one event or message.
+func (t Tag) at(offset int) uint64 {
+	if t.ID == 0 {
+		return 0
+	}
+	return t.ID + uint64(offset)
+}
+
+// NewTag returns the Tag of a write's originals. It returns the zero Tag if nobody listens, or a member cannot read copies. n may be nil.
+func (n *Notifier) NewTag(messages []command.Message) Tag {
+	if n == nil {
+		return Tag{}
+	}
+	h := n.hub.Load()
+	if h == nil {
+		return Tag{}
+	}
+	shardHeard := func(m command.Message) bool {
+		return m.Shard && (h.Subscribers(pubsub.Shard, m.Channel) > 0 || h.exchange.ShardWanted(m.Channel))
+	}
+	if !h.anySubscribers() && !slices.ContainsFunc(messages, shardHeard) {
+		return Tag{}
+	}
+	return Tag{ID: 1<<62 + rand.Uint64N(1<<63)} // far from 0 in both directions
+}
+
+// Notify publishes the events of one write.
+func (n *Notifier) Notify(events []command.Event, tag Tag) {
+	for i, event := range events {
+		n.notify(event.Name, event.Key, Tag{tag.at(2 * i), tag.Copy, tag.Order})
+	}
+}
+
+// Publish publishes the messages of one write's scripts. REQUIRES: Attach was called.
+func (n *Notifier) Publish(messages []command.Message, tag Tag) {
+	for i, m := range messages {
+		topic := pubsub.Channel
+		if m.Shard {
+			topic = pubsub.Shard
+		}
+		n.hub.Load().Publish(&pubsub.Message{Topic: topic, Name: m.Channel, Payload: m.Payload, ID: tag.at(-1 - i), Copy: tag.Copy})
+	}
+}
+
+// notify publishes an event in its two channels, which take two IDs.
+func (n *Notifier) notify(name string, key object.KeyRef, tag Tag) {
+	h := n.hub.Load()
+	if h == nil || !h.anySubscribers() {
+		return
+	}
+	db := strconv.Itoa(int(key.DB))
+	publish := func(channel, payload []byte, id uint64) {
+		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: payload, ID: id, Copy: tag.Copy, Order: tag.Order})
+	}
+	if n.byKey.Load() {
+		publish(append([]byte("__keyspace@"+db+"__:"), key.Name...), []byte(name), tag.at(0))
+	}
+	if n.byEvent.Load() {
+		publish([]byte("__keyevent@"+db+"__:"+name), key.Name, tag.at(1))
+	}
+}
+
+// Removed publishes the events of an expiry or an eviction.
+func (n *Notifier) Removed(r cluster.Removal) {
+	notify := func(class command.EventClass, name string) {
+		if n.Classes()&class != 0 {
+			n.notify(name, r.Key, Tag{Order: n.Sendable(r.Order)})
+		}
+	}
+	switch r.Cause {
+	case cluster.KeyExpired:
+		notify(command.EventExpired, "expired")
+	case cluster.KeyEvicted:
+		notify(command.EventEvicted, "evicted")
+	case cluster.FieldsExpired:
+		notify(command.EventHash, "hexpired")
+	case cluster.LastFieldsExpired:
+		notify(command.EventHash, "hexpired")
+		notify(command.EventGeneric, "del")
+	}
+}

@@ -1,0 +1,12 @@
+//go:build blackbox
+
+package documents
+
+import (
+	"os"
+	"testing"
+
+	"github.com/rondokv/rondo/test/harness"
+)
+
+func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }

@@ -1,0 +1,162 @@
+package sim
+
+import (
+	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/operation"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// call is an operation in one slot, and the operation.Host of its machine. It waits and steps the core, and the machine decides.
+type call struct {
+	dynamo.Request
+	machine operation.Machine
+	view    operation.Node
+
+	rec  *record
+	node *node
+	task *task // runs the machine
+	part int
+
+	core    *dynamo.Request // the core's copy; nil: the next try makes it
+	pending *coreTry        // nil: none
+	granted Time            // how far the core has moved the deadline
+}
+
+// newCall returns a call whose timeout begins now.
+func (t *task) newCall(rec *record, r dynamo.Request) *call {
+	n := t.node
+	c := &call{Request: r, rec: rec, node: n, task: t, part: n.w.partitionOf(r.Slot)}
+	c.view = operation.Node{
+		View: recovery.View{
+			Timeout: rec.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive, Overdue: n.overdue,
+			Ring:   func() *ring.Ring { return n.w.ringOf(n.target) },
+			Linked: func(id object.NodeID) bool { return n.linked(n.w.nodeOf(id)) },
+		},
+		BusyUntil: func() Time { return 0 }, // a step takes no time
+	}
+	c.machine.Init(&c.Request, c, &c.view, n.time())
+	return c
+}
+
+// run starts the call, and waits for its result.
+func (c *call) run() (recoverable bool) {
+	c.machine.Start(c.node.time())
+	return c.machine.Finish()
+}
+
+// Begin implements operation.Partition.
+func (c *call) Begin(now Time) {
+	n := c.node
+	if c.core == nil {
+		c.core = new(dynamo.Request)
+	}
+	operation.Lend(&c.Request, c.core)
+	try := &coreTry{node: n, rec: c.rec, req: c.core, began: n.w.now, deadline: c.Deadline}
+	taken := n.offer(c.part, func(f *dynamo.FastPath, part *dynamo.Partition) bool { return f.Begin(part, now, c.core) })
+	if taken {
+		c.pending, n.tries = try, append(n.tries, try)
+		return
+	}
+	n.step(c.part, func(part *dynamo.Partition) {
+		part.Begin(now, c.core)
+		if !c.core.Finished {
+			c.pending, n.tries = try, append(n.tries, try)
+		}
+	})
+	if c.core.Finished && !try.ended { // within Begin, or because the store has refused the batch
+		c.pending = nil
+		try.end()
+	}
+	c.takeBack(try)
+}
+
+func (c *call) takeBack(try *coreTry) {
+	c.granted += c.core.Deadline - try.deadline
+	try.deadline = c.core.Deadline
+	operation.TakeBack(&c.Request, c.core)
+}
+
+// Pending implements operation.Partition.
+func (c *call) Pending() bool { return c.pending != nil }
+
+// Sleep implements operation.Host.
+func (c *call) Sleep(t Time) { c.task.Sleep(t) }
+
+// Await implements operation.Partition. Like a real node, it gives the core a tick at the deadline only if the core has asked for it.
+func (c *call) Await() {
+	n, try := c.node, c.pending
+	for !try.ended && n.time() < c.Deadline {
+		try.wake = c.task.alarm(c.Deadline)
+		c.task.wait()
+	}
+	if at, armed := n.parts[c.part].NextTimer(); !try.ended && armed && at <= n.time() {
+		n.tick(c.part)
+	}
+	c.takeBack(try)
+	if try.ended {
+		c.pending = nil
+	}
+}
+
+// Abandon implements operation.Partition.
+func (c *call) Abandon() error {
+	c.pending.abandon()
+	c.pending, c.core = nil, nil
+	return c.diskTimeout()
+}
+
+// diskTimeout returns the error of a call that is not durable at its deadline.
+func (c *call) diskTimeout() error {
+	c.node.w.totals.diskTimeouts++
+	return &dynamo.TimeoutError{Acks: quorum.Count{Need: 1, Of: len(c.view.Ring().Lookup(ring.Slot(c.Slot)))}}
+}
+
+// Commit implements operation.Disk. The simulated disk syncs without being asked.
+func (*call) Commit() {}
+
+// AwaitDurable implements operation.Disk.
+func (c *call) AwaitDurable() error {
+	for n := c.node; c.Seq > n.durable[c.part]; {
+		if n.time() >= c.Deadline {
+			return c.diskTimeout()
+		}
+		n.whenDurable([]batch{{part: c.part, number: c.Seq}}, c.task.alarm(c.Deadline))
+		c.task.wait()
+	}
+	return nil
+}
+
+// NearCeiling implements operation.Disk.
+func (c *call) NearCeiling() bool {
+	n := c.node
+	return !n.clock.HasRoom(n.clock.Physical()) || n.meetsCeiling()
+}
+
+// AwaitCeiling implements operation.Disk. Only a slow disk takes time to raise the ceiling.
+func (c *call) AwaitCeiling() error {
+	n, w := c.node, c.node.w
+	if n.slowUntil > w.now {
+		takes, left := w.plan.syncMean+w.disk.around(10*millisecond), max(c.Deadline-n.time(), 0)
+		c.task.Sleep(min(takes, left))
+		if takes > left {
+			return dynamo.ErrClockCeiling
+		}
+	}
+	return n.clock.MakeRoom(hlc.Margin)
+}
+
+// Overloaded implements operation.Obstacles. The simulated links have no queues.
+func (*call) Overloaded(Time) bool { return false }
+
+// Walk implements operation.Obstacles. No simulated request sets ReadsLong, so the error stays and fails I12.
+func (c *call) Walk() error { return c.Err }
+
+// Fetch implements operation.Obstacles. Only a standalone node fails a try for a row in the tier.
+func (*call) Fetch() bool { return false }
+
+// Prepare implements operation.Obstacles. All rows are in memory.
+func (*call) Prepare() {}

@@ -1,0 +1,174 @@
+package sim
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// I23: a key row knows how many elements its key has, although nobody counts them when one changes; and digests that speak of elements without
+// reading them differ where the elements do.
+
+// counted checks the number that an operation is shown of a key's elements, where it sees all of them.
+func (w *world) counted(key int, k *object.KeyState) {
+	if !k.AllElements || len(k.Row.Summaries) == 0 {
+		return
+	}
+	w.totals.Checks[checkCounts]++
+	for _, kind := range []byte{object.SubHashField, object.SubSetMember, object.SubZSetMember} {
+		alive := 0
+		for range k.Live(kind) {
+			alive++
+		}
+		if n := k.Count(kind); n != alive {
+			w.fail("I23 counts", key, "an operation sees %d elements, and is told that there are %d: clear %v, %+v, %+v", alive, n, k.Clear, k.Row.Summaries, k.Elements)
+		}
+	}
+}
+
+// checkSummaries checks the summaries of a stored key row against its stored elements.
+func (n *node) checkSummaries(key int) {
+	k := n.keyState(key)
+	for _, s := range k.Row.Summaries {
+		n.w.totals.Checks[checkCounts]++
+		clear := object.MaxOf(k.Database, k.Row.Tombstone)
+		if under, ok := s.Under(clear); ok {
+			s = under // what the clear covers may have been removed since
+		}
+		at := n.clock.Read()
+		if s.Expires != 0 && s.Expires < at.UnixMilli() {
+			at = at.EraID().At(s.Expires) // the count is of that time
+		}
+		walk := object.KeyState{Secret: &n.w.secret}
+		if k.Row.Dead != nil {
+			walk.Window, walk.Forgotten = k.Window, k.Forgotten
+		}
+		walk.Look(at)
+		walk.Clear = s.Floor
+		covers := true
+		for _, e := range k.Elements {
+			if e.Sub[0] == s.Kind {
+				covers = covers && !object.MaxOf(s.Floor, s.Latest).Before(e.Row.Stamp)
+				walk.Elements = append(walk.Elements, e)
+			}
+		}
+		// A tombstone among the elements makes every reader count again. So a pack may have dropped elements that the summary still has.
+		if covers && k.Row.Packed != nil && s.Floor.Before(clear) {
+			continue
+		}
+		walk.Recount(func(func([]byte, *object.ElementRow) bool) {})
+		if found := walk.Row.Summaries[0]; found.Count != s.Count && trusted(s, n.clock.Read()) || walk.Sum() != n.sumOf(&k, s) || !covers {
+			n.w.fail("I23 counts", key, "node %d has the summary %+v and holds %d elements:\n%s", n.index, s, found.Count, n.w.replicas(key))
+		} else if k.Row.Packed == nil && found.Bytes != s.Bytes && trusted(s, n.clock.Read()) {
+			n.w.fail("I23 counts", key, "node %d has a summary of %d bytes and holds %d:\n%s", n.index, s.Bytes, found.Bytes, n.w.replicas(key))
+		}
+	}
+}
+
+// trusted reports whether an operation would use a summary's count and size. After the time has gone back, it may count again.
+func trusted(s object.Summary, now object.HLC) bool {
+	k := object.KeyState{Row: object.KeyRow{Tombstone: s.Floor, HasElements: true, Summaries: []object.Summary{s}}}
+	k.Look(now)
+	return !k.Uncounted()
+}
+
+// checkCounts checks that a step reports every change that its batch makes to the presence and the size of a key, since the node's totals are
+// the sum of these reports. The batch is about to be stored. After one that clears a database the node counts anew.
+func (n *node) checkCounts(r *dynamo.Ready) {
+	writes := r.Writes
+	if r.Clears != 0 {
+		return
+	}
+	for i, wr := range writes {
+		rk, err := object.ParseRowKey(wr.Key)
+		same := func(later object.Write) bool { return bytes.Equal(later.Key, wr.Key) }
+		if err != nil || rk.Database || len(rk.Sub) > 0 || wr.End != nil || slices.ContainsFunc(writes[i+1:], same) {
+			continue
+		}
+		var database object.DatabaseRow // as stored, since the batch may delete it
+		first := rk.Slot - rk.Slot%object.Slot(n.w.ring.SlotsPerPartition())
+		if row, _ := n.store.Get(nil, object.AppendDatabaseKey(nil, first, rk.Ref.DB)); row != nil {
+			_ = database.DecodeRow(row) // I7 has decoded it
+		}
+		presence := func(row []byte) rows.Presence {
+			k := object.KeyState{Database: database.Tombstone}
+			if row == nil || k.Row.DecodeRow(row) != nil {
+				return rows.Presence{}
+			}
+			return rows.PresenceOf(&k)
+		}
+		_, old := n.stored(wr.Key, wr.Key)
+		told := presence(old)
+		for _, c := range r.Counts {
+			if bytes.Equal(c.Key, wr.Key) {
+				if c.Before != told {
+					n.w.fail("I23 counts", n.w.keyNamed(rk.Ref.Name), "node %d reports that a key was %+v, and had it as %+v", n.index, c.Before, told)
+				}
+				told = c.After
+			}
+		}
+		if now := presence(wr.Row); told != now {
+			n.w.fail("I23 counts", n.w.keyNamed(rk.Ref.Name), "node %d counts a key as %+v, and stores it as %+v", n.index, told, now)
+		}
+	}
+}
+
+// forgotten is up to where the node has forgotten what is dead of a key.
+func (n *node) forgotten(key int) object.HLC {
+	return n.parts[n.w.partitionOf(n.w.plan.keys[key].slot)].Purged()
+}
+
+// sumOf returns what a summary says of the elements that are not forgotten.
+func (n *node) sumOf(k *object.KeyState, s object.Summary) uint64 {
+	one := object.KeyState{Secret: &n.w.secret, Window: k.Window, Forgotten: k.Forgotten, Clear: s.Floor}
+	one.Row.Summaries, one.Row.Dead = []object.Summary{s}, k.Row.Dead
+	return one.Sum()
+}
+
+// elementDigests are what a replica compares for TYPE and for HLEN, and what it shows: the elements above its clear, and their kinds.
+type elementDigests struct {
+	byType, byCount uint64
+	clear           object.Stamp
+	above           uint64 // a hash
+	kinds           [object.SubBloomBlock + 1]bool
+}
+
+func (n *node) elementDigests(key int, k object.KeyState) (d elementDigests) {
+	k.Secret = &n.w.secret
+	if k.Look(n.clock.Read()); k.Row.HasElements && (k.Uncounted() || k.Stale()) {
+		k.Recount(func(func([]byte, *object.ElementRow) bool) {})
+	}
+	k.Scope = object.ScopeType
+	d.byType = k.Digest(n.w.secret)
+	k.Scope = object.ScopeCount
+	d.byCount = k.Digest(n.w.secret)
+	d.clear = k.Clear
+	for i := range k.Elements {
+		e := &k.Elements[i]
+		if left := e.Row.Under(d.clear); !left.IsZero() && !n.w.keys[key].removed(e.Sub, &left) {
+			d.above = hashOf(e.Sub, left.Stamp, d.above)
+		}
+		if k.Shows(&e.Row) {
+			d.kinds[e.Sub[0]] = true
+		}
+	}
+	if k.AllElements = len(k.Row.Summaries) > 0; !k.Uncounted() {
+		n.w.counted(key, &k)
+	}
+	return d
+}
+
+// belie says what is wrong with equal digests of two replicas; "" for nothing. Digests may differ without need.
+func (d *elementDigests) belie(other *elementDigests) string {
+	switch {
+	case d.clear != other.clear: // an expiry has passed by one clock only
+	case d.byCount == other.byCount && d.above != other.above:
+		return "digests of all elements are equal, and the elements are not"
+	case d.byType == other.byType && d.kinds != other.kinds:
+		return "digests of the type are equal, and the types are not"
+	}
+	return ""
+}

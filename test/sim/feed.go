@@ -1,0 +1,236 @@
+package sim
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/outbox"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/resp"
+	product "github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/feed"
+)
+
+// feedPlan has the settings of the change feed.
+type feedPlan struct {
+	relay    relayPlan
+	settings feed.Settings
+	first    int    // the key of stream 0; the other streams follow
+	maxBytes int64  // of an outbox, until the faults end; 0: no limit
+	setKey   int    // gets only plain SETs
+	stride   uint32 // one in so many operations has the covered class, because long streams make a run slow
+}
+
+// drawFeed chooses the covered keys, and adds the streams. Nothing is trimmed, so the final read shows every entry.
+func (p *plan) drawFeed(r rng) {
+	if !p.has(featureFeed) {
+		return
+	}
+	f := &p.feed
+	f.setKey = p.addKey(keyPlan{class: classText, name: []byte("fed"), slot: object.Slot(r.IntN(object.SlotCount))})
+	f.stride = 1 + uint32(p.ops/300)
+	f.relay, f.first = p.drawRelay(r), len(p.keys)
+	f.settings = feed.Settings{DB: 2, Streams: oneOf(r, 1, 1, 2, 3), KeepMillis: math.MaxInt64}
+	if p.profile == ProfileChaos && p.featureSet&delicateRecipes == 0 && r.chance(0.15) {
+		f.maxBytes = 2000
+	}
+	share := oneOf(r, 0, 0.3, 0.6)
+	for i := 1; i < f.setKey; i++ {
+		p.keys[i].silent = r.chance(share)
+	}
+	for i := range f.settings.Streams {
+		name := feed.StreamName(i)
+		p.keys = append(p.keys, keyPlan{class: classFeed, db: f.settings.DB, name: name, slot: product.Slot(name)})
+	}
+}
+
+// classOf returns the class of an operation's events. The feed covers EventGeneric. The finale may write after it has read the feed.
+func (f *feedPlan) classOf(rec *record) product.EventClass {
+	first := &rec.commands[0]
+	drawn := hashOf(nil, object.Stamp{}, uint64(rec.id))%uint64(f.stride) == 0
+	if rec.client >= 0 && (drawn || first.key == f.setKey || first.form != "" || first.verb.sweeps()) {
+		return product.EventGeneric
+	}
+	return product.EventString
+}
+
+// covers reports whether the feed's settings ask for the event of a write.
+func (p *plan) covers(t touch) bool {
+	return t.command().verb == verbFlush || !p.keys[t.command().key].silent && p.feed.classOf(t.rec) == product.EventGeneric
+}
+
+// startSetter starts a client that sends plain SETs to a slot of its own. The other keys are mostly too busy for the fast path.
+func (w *world) startSetter() {
+	if !w.plan.has(featureFeed) {
+		return
+	}
+	v := &visitor{w: w, key: w.plan.feed.setKey, r: w.plan.rng("setter"), ops: 30}
+	var next func(*record)
+	next = func(*record) {
+		if v.ops--; v.ops < 0 {
+			return
+		}
+		w.after(v.r.around(50*millisecond), nil, func() {
+			v.send(oneOf(v.r, w.replicasOf(v.key)...), command{verb: verbSet, key: v.key}, [2]quorum.Choice{atQuorum, atQuorum}, next)
+		})
+	}
+	next(nil)
+}
+
+// openOutbox makes the outbox of a life.
+func (n *node) openOutbox() {
+	p := n.w.plan
+	if !p.has(featureFeed) {
+		return
+	}
+	filter := &outbox.Filter{DB: p.feed.settings.DB, Classes: outbox.ClassGeneric}
+	for i := range p.keys {
+		if k := &p.keys[i]; !k.silent {
+			filter.Prefixes = append(filter.Prefixes, string(k.name))
+		}
+	}
+	n.outbox = outbox.New(n.id, n.ceiling)
+	n.outbox.SetFilter(filter)
+	if n.w.phase == chaos {
+		n.outbox.SetMaxBytes(p.feed.maxBytes)
+	}
+}
+
+// startFeed is called once the node has its partitions.
+func (n *node) startFeed() {
+	p := n.w.plan
+	if !p.has(featureFeed) {
+		return
+	}
+	sink := func(t *task) outbox.Sink { return watchedSink{feed.Sink{Host: feedHost{t}, Layout: layout}, n.w.feed} }
+	d := &relayDriver{node: n, plan: &p.feed.relay, r: p.rng("feed relay", n.index, int(n.life)), section: &n.outbox.Feed, sink: sink}
+	d.start()
+}
+
+// Events implements product.Eventful. A command that changes its key has one event, whose name tells the evaluation.
+func (a *action) Events() []product.Event {
+	res := &a.op.results[a.index]
+	if a.op.w.feed == nil || !res.applied {
+		return nil
+	}
+	c := change{touch{a.op.rec, a.index}, idOf(res.stamp)}
+	return []product.Event{{Class: a.op.w.plan.feed.classOf(a.op.rec), Name: c.name(), Key: a.speller.key.ref()}}
+}
+
+// Events implements product.Eventful.
+func (s severalKeys) Events() (all []product.Event) {
+	for _, part := range s {
+		all = append(all, part.(product.Eventful).Events()...)
+	}
+	return all
+}
+
+// AddEvents implements dynamo.Needs.Events.
+func (o *op) AddEvents(to *outbox.Events) { product.AddEvents(to, o.real) }
+
+// AddEvents implements dynamo.Needs.Events. A renewal has no events.
+func (o *coverOp) AddEvents(to *outbox.Events) {
+	if !o.Pops() {
+		o.op.AddEvents(to)
+	}
+}
+
+// watchedSink shows each delivery to the checks.
+type watchedSink struct {
+	feed.Sink
+	log *feedLog
+}
+
+// Deliver implements outbox.Sink.
+func (s watchedSink) Deliver(records []outbox.Record) error {
+	s.log.checkVisible(records)
+	return s.Sink.Deliver(records)
+}
+
+// feedHost implements feed.Host.
+type feedHost struct{ task *task }
+
+func (h feedHost) Settings() *feed.Settings { return &h.task.node.w.plan.feed.settings }
+func (h feedHost) Pause(error) bool         { return h.task.Sleep(retryPause) }
+func (h feedHost) Now() object.HLC          { return h.task.Now() }
+
+// Run starts no more requests at once than a partition admits. A real node admits many windows of the sink's reads, but a plan may admit
+// fewer operations than one record has keys. That record would never be confirmed.
+func (h feedHost) Run(requests []*dynamo.Request) {
+	window := cmp.Or(h.task.node.w.plan.limits.InFlight, math.MaxInt)
+	for some := range slices.Chunk(requests, window) {
+		h.runAtOnce(some)
+	}
+}
+
+func (h feedHost) runAtOnce(requests []*dynamo.Request) {
+	t, w := h.task, h.task.node.w
+	calls := make([]*call, len(requests))
+	for i, r := range requests {
+		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return w.partitionOf(k.slot) == w.partitionOf(r.Slot) })
+		calls[i] = t.newCall(t.stepRecord(key), dynamo.Request{
+			Op: &sinkOp{compoundOp: r.Op.(compoundOp)}, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
+		})
+		calls[i].machine.Start(t.Time())
+	}
+	for i, c := range calls {
+		if recoverable := c.machine.Finish(); recoverable && c.Write {
+			c.runRecovery(c.Op.(*sinkOp))
+		}
+		requests[i].Err = c.Err
+		w.trace.line(w.now, t.node.index, onRelay, [3]uint64{uint64(c.Slot), b2u(c.Write), b2u(c.Err == nil)}, nil)
+	}
+}
+
+// sinkID stands in a body for the id of a record: the operations of a sink are not in the history.
+const sinkID = math.MaxUint32
+
+type compoundOp interface {
+	dynamo.ForwardedOp
+	IsCompound() bool
+}
+
+// sinkOp adds the simulator's header to the body of a sink's operation.
+type sinkOp struct {
+	compoundOp
+	dynamo.NoRepeat // an append is a transaction
+}
+
+func (o *sinkOp) Needs() dynamo.Needs   { return dynamo.Needs{Forward: o, Compound: o, Recovery: o} }
+func (*sinkOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+
+func (*sinkOp) Abandoned() bool { return false }
+
+func (o *sinkOp) AppendBody(dst []byte) []byte {
+	return o.compoundOp.AppendBody(binary.AppendUvarint(dst, sinkID))
+}
+
+func (w *world) parseSinkOp(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
+	parsed, err := product.ParseBody(w.table, layout, slot, body)
+	if err != nil {
+		w.fail("I66 forward", -1, "an operation of the feed: %v", err)
+		return nil, err
+	}
+	return &sinkOp{compoundOp: &parsedOp{Op: parsed, body: body}}, nil
+}
+
+// parsedOp is a sink's operation at the node to which it was forwarded.
+type parsedOp struct {
+	product.Op
+	body, reply []byte
+}
+
+func (o *parsedOp) Needs() dynamo.Needs           { return dynamo.Needs{Forward: o} }
+func (*parsedOp) Outcome() dynamo.Outcome         { return dynamo.Outcome{} }
+func (o *parsedOp) IsCompound() bool              { return product.Compound(o.Op) }
+func (o *parsedOp) AppendBody(dst []byte) []byte  { return append(dst, o.body...) }
+func (o *parsedOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }
+func (o *parsedOp) TakeReply(reply []byte)        { o.reply = slices.Clone(reply) }
+
+func (o *parsedOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
+	o.reply = resp.AppendCompact(nil, new(o.Op.Eval(in, v, m)))
+}

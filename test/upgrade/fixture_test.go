@@ -1,0 +1,248 @@
+//go:build blackbox
+
+package upgrade
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/test/harness"
+)
+
+var rewrite = flag.Bool("rewrite", false, "make the archives in testdata again, with the builds in UPGRADE_OLD_BUILDS")
+
+// release is a commit that writes a store format.
+type release struct {
+	format int
+	commit string
+}
+
+func releases() []release {
+	return []release{
+		{1, "933ea77"}, {2, "607398c"}, {3, "c0c2524"}, {4, "cb618e26"}, {5, "a5cd2778"}, {6, "a753ab6c"}, {7, "84e01ebe"},
+		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, "f3f76b0d"}, {13, "8cd55516"},
+		{14, "6b5f5ffb"}, {15, "ba8e1206"},
+	}
+}
+
+// clusterReleases are the releases of which testdata has a cluster.
+func clusterReleases() []release {
+	return []release{release02(), release03(), release04(), release05(), release06(), release07()}
+}
+
+func release02() release { return releases()[2] }
+func release03() release { return releases()[7] }
+func release04() release { return releases()[10] }
+func release05() release { return releases()[11] }
+func release06() release { return releases()[12] }
+func release07() release { return releases()[13] }
+func release08() release { return releases()[14] }
+
+func (r release) standalone() string { return fmt.Sprintf("format%d", r.format) }
+func (r release) cluster() string    { return "cluster-" + r.commit }
+
+// clusterFlags have a name that keeps the gossip of other tests away, which may have got the ports that the directories remember.
+func (r release) clusterFlags() []string { return append(patient(), "--cluster.name", r.cluster()) }
+
+// binary returns the release's build. Without UPGRADE_OLD_BUILDS, it skips the test.
+func (r release) binary(t *testing.T) string {
+	dir := os.Getenv("UPGRADE_OLD_BUILDS")
+	if dir == "" {
+		t.Skip("needs UPGRADE_OLD_BUILDS: see testdata/README.md")
+	}
+	return filepath.Join(dir, "rondo-"+r.commit)
+}
+
+// contents describe the data of a fixture.
+type contents struct {
+	records
+	Keys      int64 // DBSIZE
+	UnixMilli int64 `json:",omitempty"` // in a restorable range: the time at which the cluster had these contents
+}
+
+func archivePath(name string) string { return filepath.Join("testdata", name+".tar.zst") }
+
+// unpack returns a new directory with the files of an archive.
+func unpack(t *testing.T, name string) (dir string) {
+	packed, err := os.ReadFile(archivePath(name))
+	harness.Must(t, err)
+	plain, err := zstd.NewReader(bytes.NewReader(packed))
+	harness.Must(t, err)
+	defer plain.Close()
+	dir = t.TempDir()
+	for files := tar.NewReader(plain); ; {
+		h, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			return dir
+		}
+		harness.Must(t, err)
+		data, err := io.ReadAll(files)
+		harness.Must(t, err)
+		path := filepath.Join(dir, h.Name)
+		harness.Must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600)))
+	}
+}
+
+func pack(t *testing.T, name, dir string) {
+	var packed bytes.Buffer
+	plain, err := zstd.NewWriter(&packed, zstd.WithEncoderLevel(zstd.SpeedBestCompression), zstd.WithWindowSize(64<<20))
+	harness.Must(t, err)
+	files := tar.NewWriter(plain)
+	harness.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		data, err := os.ReadFile(filepath.Join(dir, path))
+		harness.Must(t, errors.Join(err, files.WriteHeader(&tar.Header{Name: path, Mode: 0o600, Size: int64(len(data))})))
+		_, err = files.Write(data)
+		return err
+	}))
+	harness.Must(t, errors.Join(files.Close(), plain.Close()))
+	harness.Must(t, os.WriteFile(archivePath(name), packed.Bytes(), 0o644))
+}
+
+func loadContents(t *testing.T, path string) (c contents) {
+	text, err := os.ReadFile(path)
+	harness.Must(t, cmp.Or(err, json.Unmarshal(text, &c)))
+	for _, l := range c.Ledgers {
+		for _, k := range kinds() {
+			if strings.HasPrefix(l.Key, "{"+k.name+":") {
+				l.kind = k
+			}
+		}
+	}
+	return c
+}
+
+func (c *contents) save(t *testing.T, path string) {
+	text, err := json.Marshal(c)
+	harness.Must(t, cmp.Or(err, os.WriteFile(path, text, 0o600)))
+}
+
+func TestMakeFixtures(t *testing.T) {
+	if !*rewrite {
+		t.Skip("needs -rewrite: see testdata/README.md")
+	}
+	for _, r := range releases() {
+		t.Run(r.standalone(), func(t *testing.T) { makeStandalone(t, r) })
+	}
+	for _, r := range clusterReleases() {
+		t.Run(r.cluster(), func(t *testing.T) { makeCluster(t, r) })
+	}
+	for _, m := range manifests() {
+		t.Run(m.archive(), func(t *testing.T) { makeBackup(t, m) })
+	}
+	t.Run(rangeArchive, makeRange)
+}
+
+// writeAllKinds writes a small and a large key of each type that a release has.
+func writeAllKinds(t *testing.T, r release, c *redis.Client) (data contents) {
+	for _, k := range kinds() {
+		if k.format > r.format {
+			continue
+		}
+		small, large := newLedger(k, "small"), newLedger(k, "long")
+		harness.Must(t, small.fill(t.Context(), c, 10))
+		data.Ledgers = append(data.Ledgers, small)
+		if !k.small {
+			harness.Must(t, large.fill(t.Context(), c, longItems))
+			data.Ledgers = append(data.Ledgers, large)
+		}
+	}
+	return data
+}
+
+// makeStandalone packs the directory of a node that was stopped, and the same directory after more writes and a kill.
+func makeStandalone(t *testing.T, r release) {
+	ctx, dir := t.Context(), t.TempDir()
+	node := harness.StartRondo(t, harness.Options{Binary: r.binary(t), Durability: "always"})
+	c := connect(t, node, 0)
+	data := writeAllKinds(t, r, c)
+	keep := func(name string, end func()) {
+		var err error
+		data.Keys, err = c.DBSize(ctx).Result()
+		harness.Must(t, err)
+		end()
+		harness.Must(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(node.Dir)))
+		data.save(t, filepath.Join(dir, name+".json"))
+	}
+	keep("stopped", node.Stop)
+	node.Start()
+	c = connect(t, node, 0)
+	harness.Eventually(t, harness.Patience, "keys are counted", func() error { return checkKeyspace(ctx, c, int(data.Keys)) })
+	harness.Must(t, data.fill(ctx, c, 10))
+	keep("killed", node.Kill)
+	pack(t, r.standalone(), dir)
+}
+
+// makeCluster packs the directories of three nodes. The third node was stopped first. It lacks writes of which the other nodes have
+// hints, and later writes without hints. The other nodes were killed, from format 8 on in the middle of transactions.
+func makeCluster(t *testing.T, r release) {
+	ctx, dir := t.Context(), t.TempDir()
+	const window = 2 * time.Second
+	flags := append(r.clusterFlags(), "--hints.window", window.String())
+	ring := harness.StartRing(t, 3, harness.Options{Binary: r.binary(t), Durability: "always", Flags: flags})
+	c := connect(t, ring.Nodes[0], 0)
+	harness.Must(t, c.FunctionLoad(ctx, "#!lua name=old\nredis.register_function('answer', function() return 42 end)").Err())
+	var data contents
+	for _, k := range kinds() {
+		if k.format <= r.format {
+			data.Ledgers = append(data.Ledgers, newLedger(k, "small"))
+		}
+	}
+	harness.Must(t, data.fill(ctx, c, 10))
+	ring.Nodes[2].Stop()
+	fill := func() (hints float64) {
+		<-time.After(2 * window) // the nodes notice the stop, or the window ends
+		harness.Must(t, data.fill(ctx, c, 10))
+		<-time.After(window / 2) // hints may follow the replies
+		for _, n := range ring.Nodes[:2] {
+			bytes, err := n.Metric("rondo_hint_bytes", "")
+			harness.Must(t, err)
+			hints += bytes
+		}
+		return hints
+	}
+	if hinted, later := fill(), fill(); hinted == 0 || later > hinted {
+		t.Fatalf("%v bytes of hints, and %v after the window", hinted, later)
+	}
+	var clients sync.WaitGroup
+	for i := 0; r.format >= 8 && i < 32; i++ {
+		a, c := &account{Name: fmt.Sprint(i)}, connect(t, ring.Nodes[i%2], 0)
+		data.Accounts = append(data.Accounts, a)
+		harness.Must(t, a.transfer(ctx, c, inMulti))
+	}
+	for i, a := range data.Accounts {
+		c := connect(t, ring.Nodes[i%2], 0)
+		clients.Go(func() {
+			for err := error(nil); err == nil; {
+				err = a.transfer(ctx, c, inMulti)
+			}
+		})
+	}
+	<-time.After(200 * time.Millisecond)
+	ring.Nodes[0].Kill()
+	ring.Nodes[1].Kill()
+	clients.Wait()
+	for i, n := range ring.Nodes {
+		harness.Must(t, os.CopyFS(filepath.Join(dir, fmt.Sprint("node", i+1)), os.DirFS(n.Dir)))
+	}
+	data.save(t, filepath.Join(dir, "contents.json"))
+	pack(t, r.cluster(), dir)
+}
