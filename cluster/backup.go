@@ -7,7 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/ask"
@@ -25,22 +29,22 @@ type Pause struct {
 	commitWaiters *commitWaiters
 
 	lease     time.Duration
-	until     dynamo.Time
+	until     timing.Time
 	recovered uint64 // at Copying
 	closed    int    // how many partitions the pause has left out
 }
 
 // PauseTransactions begins a pause. It ends by itself after the lease.
 func (n *Node) PauseTransactions(lease time.Duration) *Pause {
-	ps := &Pause{view: n.view, partitions: &n.partitions, commitWaiters: &n.commitWaiters, lease: lease, until: n.Time() + dynamo.Time(lease)}
+	ps := &Pause{view: n.view, partitions: &n.partitions, commitWaiters: &n.commitWaiters, lease: lease, until: n.Time() + timing.Time(lease)}
 	ps.closed = n.partitions.closed()
-	ps.step(func(core *dynamo.Partition, now dynamo.Time) { core.Pause(now, ps.until) })
+	ps.step(func(core *dynamo.Partition, now timing.Time) { core.Pause(now, ps.until) })
 	return ps
 }
 
-func (ps *Pause) step(do func(*dynamo.Partition, dynamo.Time)) {
+func (ps *Pause) step(do func(*dynamo.Partition, timing.Time)) {
 	ps.partitions.eachLocked(func(p *partition) {
-		ps.commitWaiters.hand(p.stepLocked(ps.view.Time(), nil, func(now dynamo.Time) { do(p.core, now) }))
+		ps.commitWaiters.hand(p.stepLocked(ps.view.Time(), nil, func(now timing.Time) { do(p.core, now) }))
 	})
 }
 
@@ -96,13 +100,13 @@ func (ps *Pause) End() { ps.step((*dynamo.Partition).Unpause) }
 // barrierOp settles the earlier transactions of the partition of its slot.
 type barrierOp struct{}
 
-var _ Op = barrierOp{}
+var _ request.Op = barrierOp{}
 
 // barrierBody is a forwarded barrier. No flush has this database.
 const barrierBody = "\x00\xff"
 
-func (o barrierOp) Needs() Needs                                     { return Needs{Barrier: true, Forward: o} }
-func (barrierOp) Outcome() Outcome                                   { return Outcome{} }
+func (o barrierOp) Needs() request.Needs                             { return request.Needs{Barrier: true, Forward: o} }
+func (barrierOp) Outcome() request.Outcome                           { return request.Outcome{} }
 func (barrierOp) Reads() object.ReadSet                              { return object.ReadSet{} }
 func (barrierOp) Eval(*object.Input, *object.View, *object.Mutation) {}
 func (barrierOp) AppendBody(dst []byte) []byte                       { return append(dst, barrierBody...) }
@@ -111,7 +115,7 @@ func (barrierOp) TakeReply([]byte)                                   {}
 
 // newBarrier returns the call of a barrier.
 func newBarrier(slot object.Slot) *Call {
-	return &Call{Request: dynamo.Request{Op: barrierOp{}, Slot: slot, ReadLevel: Level{Level: LevelLinear}}}
+	return &Call{Request: request.Request{Op: barrierOp{}, Slot: slot, ReadLevel: quorum.Choice{Level: quorum.Linear}}}
 }
 
 const (
@@ -142,12 +146,12 @@ func (n *Node) SettleTransactions(ctx context.Context) (unreachable int, err err
 			calls := n.runBarriers(window)
 			window = nil
 			for _, c := range calls {
-				_, unavailable := errors.AsType[*UnavailableError](c.Err)
+				_, unavailable := errors.AsType[*quorum.UnavailableError](c.Err)
 				switch {
 				case c.Err == nil:
 				case try < barrierTries:
 					window = append(window, c.Slot)
-				case unavailable && !Transient(c.Err):
+				case unavailable && !recovery.Transient(c.Err):
 					unreachable++
 				default:
 					return unreachable, fmt.Errorf("settle the transactions of slot %d: %w", c.Slot, c.Err)
@@ -163,7 +167,7 @@ func (n *Node) runBarriers(slots []object.Slot) []*Call {
 	calls := make([]*Call, len(slots))
 	for i, slot := range slots {
 		calls[i] = newBarrier(slot)
-		calls[i].Deadline = n.Time() + max(n.timeout, dynamo.Time(ask.Timeout))
+		calls[i].Deadline = n.Time() + max(n.timeout, timing.Time(ask.Timeout))
 		n.Start(calls[i])
 	}
 	n.Finish(calls)

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/cluster/operation/waitlist"
 	"github.com/rondokv/rondo/datatype/object"
@@ -138,7 +138,7 @@ func (b *blockedClients) queueOf(key object.KeyRef, what turn.For, slot object.S
 
 // turnBefore returns a channel that is closed when a blocked client has had its turn at a key of an operation; nil if no client has one.
 // REQUIRES: the partitions of the keys are locked, so that no push comes between this check and the operation.
-func (b *blockedClients) turnBefore(op dynamo.Op) <-chan struct{} {
+func (b *blockedClients) turnBefore(op request.Op) <-chan struct{} {
 	lists := [2][]object.KeyRef{op.Reads().Keys}
 	if guess := op.Needs().Guess; guess != nil {
 		lists[1] = guess.Likely() // the declared keys of a script

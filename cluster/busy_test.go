@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -36,8 +37,8 @@ func smallCall(t *testing.T, n *Node, fixed bool) time.Duration {
 	}
 	n.Start(c)
 	n.Finish([]*Call{c})
-	var timeout *TimeoutError
-	var unavailable *UnavailableError
+	var timeout *request.TimeoutError
+	var unavailable *quorum.UnavailableError
 	if !errors.As(c.Err, &timeout) && !errors.As(c.Err, &unavailable) {
 		t.Errorf("the write ended with %v", c.Err)
 	}
@@ -47,7 +48,7 @@ func smallCall(t *testing.T, n *Node, fixed bool) time.Duration {
 // busyNotices takes all sent messages, and counts the notices that the node is busy.
 func busyNotices(sent sentMessages) (notices int) {
 	for len(sent) > 0 {
-		if m, ok := (<-sent).(*wire.Notice); ok && m.What == dynamo.NoticeBusy {
+		if m, ok := (<-sent).(*wire.Notice); ok && m.What == local.NoticeBusy {
 			notices++
 		}
 	}
@@ -158,7 +159,7 @@ func TestOperationsWaitForTheCeilingDuringAStall(t *testing.T) {
 			c := textCall("SET", 5*512, quorum.All)
 			n.Start(c)
 			n.Finish([]*Call{c})
-			return !errors.Is(c.Err, ErrClockCeiling)
+			return !errors.Is(c.Err, request.ErrClockCeiling)
 		},
 		"transaction": func(n *Node) bool {
 			_, ok := n.coordinator.Host.Tick(0, 1)
@@ -274,7 +275,7 @@ func (slowSelf) Sickness(id object.NodeID) sickness.State {
 func TestBusyPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := amongSilent(t, newHeldStore())
-		notice := &wire.Notice{Header: n.view.Header(0), What: dynamo.NoticeBusy}
+		notice := &wire.Notice{Header: n.view.Header(0), What: local.NoticeBusy}
 		notice.Budget = 1500
 		n.Receive(2, []wire.Message{notice})
 		if took := smallCall(t, n, false); took < 1400*time.Millisecond || took > 1500*time.Millisecond {

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/view/ticker"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -18,7 +20,7 @@ import (
 //
 // Err is set by Start or Finish if the operation failed; then its reply is void. Errors of the core are passed unchanged.
 type Call struct {
-	dynamo.Request
+	request.Request
 
 	// Present may be set to a recent result of Node.Present. Calls that start one after the other then share one reading of the
 	// wall clock, which costs a thirtieth of a GET. Only the first try uses it.
@@ -52,7 +54,7 @@ func (c *Call) Pending() bool { return c.pending }
 
 // Linear reports whether the call is at LINEAR.
 func (c *Call) Linear() bool {
-	return c.Write && c.WriteLevel.Level == LevelLinear || !c.Write && c.ReadLevel.Level == LevelLinear
+	return c.Write && c.WriteLevel.Level == quorum.Linear || !c.Write && c.ReadLevel.Level == quorum.Linear
 }
 
 // Released reports whether the node refers to nothing of a finished call's operation. On a ring of several nodes it may, for replicas that
@@ -193,7 +195,7 @@ func commitCalls(calls []*Call, waiters commitWaiters) {
 type callHost Call
 
 // Begin implements operation.Partition.
-func (h *callHost) Begin(now dynamo.Time) {
+func (h *callHost) Begin(now timing.Time) {
 	h.node.ticker.Standstill.Check(now)
 	h.node.partitions.of(h.Slot).begin((*Call)(h), now, h.wallClock())
 	h.Present = 0
@@ -253,7 +255,7 @@ func (h *callHost) AwaitCeiling() error {
 }
 
 // Overloaded implements operation.Obstacles.
-func (h *callHost) Overloaded(now dynamo.Time) bool {
+func (h *callHost) Overloaded(now timing.Time) bool {
 	guard := h.node.overload
 	return guard.QueuesFull(h.Slot, h.Write, h.ReadLevel, h.WriteLevel) || guard.TooLong(&h.Request, now)
 }
@@ -275,14 +277,14 @@ func (h *callHost) Prepare() {
 }
 
 // Sleep implements operation.Host.
-func (*callHost) Sleep(t dynamo.Time) { time.Sleep(time.Duration(t)) }
+func (*callHost) Sleep(t timing.Time) { time.Sleep(time.Duration(t)) }
 
 // coreRequest is the core's copy of a call in which other nodes may take part. The core may hold an answer back until a batch is
 // durable, however long the disk takes. A call whose deadline has passed returns and leaves its core request behind.
 type coreRequest struct {
 	// waiter is nil, the latch of a waiting goroutine, or alreadyWoken. It is one word, since the call may be reused as soon as it is woken.
 	waiter atomic.Pointer[ticker.Latch]
-	dynamo.Request
+	request.Request
 }
 
 // alreadyWoken is only an address.
@@ -299,7 +301,7 @@ func (e *coreRequest) wake() {
 func (e *coreRequest) woken() bool { return e.waiter.Load() == alreadyWoken }
 
 // lend returns the core request of a call that is about to begin.
-func (c *Call) lend() *dynamo.Request {
+func (c *Call) lend() *request.Request {
 	if c.coreRequest == nil {
 		c.coreRequest = new(coreRequest)
 		c.coreRequest.Owner = c.coreRequest
@@ -315,9 +317,9 @@ func (c *Call) inCore() bool {
 }
 
 // awaitCores waits until no call is inCore, or until margin before the earliest deadline.
-func awaitCores(calls []*Call, margin dynamo.Time, now func() dynamo.Time) {
+func awaitCores(calls []*Call, margin timing.Time, now func() timing.Time) {
 	var l *ticker.Latch
-	var deadline dynamo.Time
+	var deadline timing.Time
 	for _, c := range calls {
 		if !c.inCore() {
 			continue
@@ -356,7 +358,7 @@ type runner interface {
 }
 
 // runRequest runs a copy of a request to its end.
-func runRequest(node runner, r *dynamo.Request) error {
+func runRequest(node runner, r *request.Request) error {
 	c := &Call{Request: *r}
 	node.Start(c)
 	node.Finish([]*Call{c})

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/datatype/object"
@@ -41,7 +41,7 @@ func (timeUnconfirmedError) Error() string {
 }
 
 func (timeUnconfirmedError) Unwrap() error {
-	return &UnavailableError{Count: quorum.Count{Need: 1, Of: 1}}
+	return &quorum.UnavailableError{Count: quorum.Count{Need: 1, Of: 1}}
 }
 
 // lacksTime reports whether the node must refuse a call, because its time is a guess. It first waits for the polls of a starting node.
@@ -79,23 +79,23 @@ type Drift struct {
 type drifts struct {
 	mu   sync.Mutex
 	by   map[object.NodeID]Drift
-	said map[object.NodeID]dynamo.Time
+	said map[object.NodeID]timing.Time
 	// avoided has the time at which each refused peer counts as reachable again.
-	avoided map[object.NodeID]dynamo.Time
+	avoided map[object.NodeID]timing.Time
 }
 
 // sayAgain is the least time between two log lines about the clock of one peer.
-const sayAgain = dynamo.Time(10 * time.Second)
+const sayAgain = timing.Time(10 * time.Second)
 
 // note counts a refusal, and reports whether to log it: a peer with a wrong clock sends as many messages as any other.
-func (d *drifts) note(id object.NodeID, ahead time.Duration, now dynamo.Time) bool {
+func (d *drifts) note(id object.NodeID, ahead time.Duration, now timing.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.by == nil {
-		d.by, d.said = make(map[object.NodeID]Drift), make(map[object.NodeID]dynamo.Time)
-		d.avoided = make(map[object.NodeID]dynamo.Time)
+		d.by, d.said = make(map[object.NodeID]Drift), make(map[object.NodeID]timing.Time)
+		d.avoided = make(map[object.NodeID]timing.Time)
 	}
-	d.avoided[id] = now + dynamo.Time(view.AvoidFor)
+	d.avoided[id] = now + timing.Time(view.AvoidFor)
 	d.by[id] = Drift{Messages: d.by[id].Messages + 1, Ahead: ahead}
 	if at, ok := d.said[id]; ok && now-at < sayAgain {
 		return false
@@ -105,11 +105,11 @@ func (d *drifts) note(id object.NodeID, ahead time.Duration, now dynamo.Time) bo
 }
 
 // takeReturned reports whether a refused peer has become reachable since the last call. Its link stayed up, so no PeerUp says so.
-func (d *drifts) takeReturned(now dynamo.Time) bool {
+func (d *drifts) takeReturned(now timing.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	before := len(d.avoided)
-	maps.DeleteFunc(d.avoided, func(_ object.NodeID, until dynamo.Time) bool { return until <= now })
+	maps.DeleteFunc(d.avoided, func(_ object.NodeID, until timing.Time) bool { return until <= now })
 	return len(d.avoided) < before
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -80,7 +80,7 @@ func TestPeerAboveTheMovingCeiling(t *testing.T) {
 		b.set(0, "k", "v", 0)
 		peer := object.HLCOf(time.Now().Add(time.Second).UnixMilli())
 		p := &b.node.partitions[0]
-		if err := p.Observe(peer); !errors.Is(err, dynamo.ErrClockCeiling) {
+		if err := p.Observe(peer); !errors.Is(err, request.ErrClockCeiling) {
 			t.Errorf("observed: %v", err)
 		}
 		if s := b.set(0, "k", "v", 0); s.HLC <= peer {

@@ -8,7 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -75,7 +77,7 @@ func TestElementsGoWithTheirKey(t *testing.T) {
 		},
 		"expired": func(*bench) {},
 		"flushed": func(b *bench) {
-			if err := b.node.Flush(keyspace.All, 0, Level{}); err != nil {
+			if err := b.node.Flush(keyspace.All, 0, quorum.Choice{}); err != nil {
 				b.t.Fatal(err)
 			}
 		},
@@ -122,8 +124,8 @@ func (o *runOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{o.ref}, Elements: []object.ElementRef{{Run: &o.run}}}
 }
 
-func (*runOp) Needs() Needs     { return Needs{} }
-func (*runOp) Outcome() Outcome { return Outcome{} }
+func (*runOp) Needs() request.Needs     { return request.Needs{} }
+func (*runOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *runOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	o.seen = nil

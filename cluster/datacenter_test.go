@@ -38,7 +38,7 @@ func testLocalLevelsFollowTheOption(t *testing.T) {
 		c.must(0, "GET k", quorum.LocalQuorum, "v")
 		c.Down[0].Store(true)
 		for _, command := range []string{"GET k", "SET k w"} {
-			var unavailable *UnavailableError
+			var unavailable *quorum.UnavailableError
 			_, err := c.run(0, command, quorum.LocalQuorum)
 			if serves && err != nil || !serves && (!errors.As(err, &unavailable) || unavailable.DC != dc) {
 				t.Errorf("%s with the datacenter %q: %v", command, dc, err)
@@ -89,7 +89,7 @@ func TestFullQueuesToAnotherDatacenter(t *testing.T) {
 	v.Switch(r)
 	far := overload.New(v, filtered{nobody{}, inWest})
 	near := overload.New(v, filtered{nobody{}, func(id object.NodeID) bool { return !inWest(id) }})
-	local, global := Level{Level: quorum.LocalQuorum}, Level{Level: quorum.Quorum}
+	local, global := quorum.Choice{Level: quorum.LocalQuorum}, quorum.Choice{Level: quorum.Quorum}
 	for _, m := range r.Members() {
 		slot := slotOf(keyWithPrimary(r, m.ID))
 		for _, write := range []bool{false, true} {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/keyspace/expiry"
@@ -78,7 +78,7 @@ func (e *evictionHost) removeEvery(stride int, victims []evict.Victim, wanted *a
 	}
 	w.Finish(func(i int, err error) {
 		switch v := ops[i].victim; {
-		case errors.Is(err, dynamo.ErrNotForwardable): // another node acts as the primary, as it does while this node returns
+		case errors.Is(err, request.ErrNotForwardable): // another node acts as the primary, as it does while this node returns
 			v.Freed = 0
 		case err != nil:
 			v.Freed, v.Err = 0, err
@@ -140,13 +140,13 @@ func (o *evictOp) claim(bytes int64) bool {
 	return false
 }
 
-func (o *evictOp) Needs() Needs { return Needs{Stored: o, Events: o} }
+func (o *evictOp) Needs() request.Needs { return request.Needs{Stored: o, Events: o} }
 
 func (*evictOp) Author() (author any, sole [][]byte) { return nil, nil }
 
-func (*evictOp) Outcome() Outcome { return Outcome{} }
+func (*evictOp) Outcome() request.Outcome { return request.Outcome{} }
 
-// Stored implements dynamo.Storer.
+// Stored implements request.Storer.
 func (o *evictOp) Stored() {
 	e, key := o.host, o.keys[0]
 	switch {
@@ -157,7 +157,7 @@ func (o *evictOp) Stored() {
 		e.sweeper.FieldsRemoved(o.victim.Key.Slot, key, o.order)
 	default:
 		e.evicted()
-		e.sweeper.Report(Removal{Key: key, Cause: KeyEvicted, Order: o.order})
+		e.sweeper.Report(expiry.Removal{Key: key, Cause: expiry.KeyEvicted, Order: o.order})
 	}
 }
 

@@ -11,9 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/testseed"
 )
@@ -186,7 +187,7 @@ type failingDeletes struct{ evict.Node }
 
 func (failingDeletes) Remove(victims []evict.Victim, _ int64) {
 	for i := range victims {
-		victims[i].Err = ErrOverloaded
+		victims[i].Err = request.ErrOverloaded
 	}
 }
 
@@ -231,7 +232,7 @@ func TestLoweredLimitHoldsUpOnlyGrowth(t *testing.T) {
 // notPrimary runs no write, as a node that has not regained the permission to write.
 type notPrimary struct{}
 
-func (notPrimary) Start(c *Call)  { c.Err = dynamo.ErrNotForwardable }
+func (notPrimary) Start(c *Call)  { c.Err = request.ErrNotForwardable }
 func (notPrimary) Finish([]*Call) {}
 
 // A returning node neither reports an error nor refuses writes while another node evicts in its place.
@@ -487,7 +488,7 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 			if tc.known {
 				b.limit(evict.AllKeysLRU, 1<<30)
 				population{prefix: "flushed", tag: "k", keys: 100, slots: 5}.write(b)
-				if err := n.Flush(keyspace.All, 0, Level{}); err != nil {
+				if err := n.Flush(keyspace.All, 0, quorum.Choice{}); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(2500 * time.Millisecond) // the purge of the flushed rows reads values too

@@ -1,30 +1,15 @@
 package cluster
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Expirer removes expired keys and fields, on a standalone node and in a cluster alike. Reads never show them, so it only frees their space,
-// corrects the counts and notifies clients. It also purges the leftover rows that writes report.
-type Expirer = expiry.Expirer
-
-// Removal describes an expiry or an eviction, by its fields Key, Cause and Order. See Expirer.NotifyRemovals.
-type Removal = expiry.Removal
-
-// The causes of a Removal.
-const (
-	KeyExpired        = expiry.KeyExpired
-	KeyEvicted        = expiry.KeyEvicted
-	FieldsExpired     = expiry.FieldsExpired
-	LastFieldsExpired = expiry.LastFieldsExpired // the hash is gone with them
-)
-
 // Expirer returns the part of the node that removes expired keys and fields.
-func (n *Node) Expirer() *Expirer { return &n.sweeper.Expirer }
+func (n *Node) Expirer() *expiry.Expirer { return &n.sweeper.Expirer }
 
 // SampleTTLs calls fn with the time to live, in ms, of up to limit expiring keys of each database, from a slot on.
 func (n *Node) SampleTTLs(from object.Slot, limit int, fn func(db uint8, ttl int64)) error {
@@ -47,9 +32,9 @@ type backgroundWriter struct {
 }
 
 // Start implements expiry.Writer.
-func (w *backgroundWriter) Start(slot object.Slot, op Op, level quorum.Level) {
-	at := Level{Level: level}
-	c := &Call{Request: dynamo.Request{Op: op, Slot: slot, Write: true, ReadLevel: at, WriteLevel: at, Aside: true}}
+func (w *backgroundWriter) Start(slot object.Slot, op request.Op, level quorum.Level) {
+	at := quorum.Choice{Level: level}
+	c := &Call{Request: request.Request{Op: op, Slot: slot, Write: true, ReadLevel: at, WriteLevel: at, Aside: true}}
 	w.node.Start(c)
 	w.started = append(w.started, c)
 }

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/keyspace/expiry"
@@ -25,13 +25,13 @@ type expiryLog struct {
 	events []string
 }
 
-func (l *expiryLog) removed(r Removal) {
+func (l *expiryLog) removed(r expiry.Removal) {
 	switch r.Cause {
-	case KeyExpired:
+	case expiry.KeyExpired:
 		l.add("expired", r.Key)
-	case FieldsExpired:
+	case expiry.FieldsExpired:
 		l.add("hexpired", r.Key)
-	case LastFieldsExpired:
+	case expiry.LastFieldsExpired:
 		l.add("hexpired", r.Key)
 		l.add("del", r.Key)
 	}
@@ -144,8 +144,8 @@ func TestFieldsExpireEverywhere(t *testing.T) {
 				log := c.watchExpiry()
 				c.primaryOf("one").expiring("one", 1, 1)
 				c.primaryOf("some").expiring("some", 10, 3)
-				c.primaryOf("all").expiring("all", 3*dynamo.MaxExpiryFields, 3*dynamo.MaxExpiryFields)
-				c.primaryOf("most").expiring("most", 20*dynamo.MaxExpiryFields+1, 20*dynamo.MaxExpiryFields)
+				c.primaryOf("all").expiring("all", 3*request.MaxExpiryFields, 3*request.MaxExpiryFields)
+				c.primaryOf("most").expiring("most", 20*request.MaxExpiryFields+1, 20*request.MaxExpiryFields)
 				time.Sleep(6 * time.Second)
 				c.wantSwept(2)
 				for name, want := range map[string]string{"one": "hexpired del", "some": "hexpired", "all": "hexpired del"} {
@@ -179,7 +179,7 @@ func TestSweepComesToRest(t *testing.T) {
 				c.primaryOf("flushed").expiring("flushed", 3, 3)
 				c.primaryOf("flushed too").set(0, "flushed too", "v", time.Second)
 				c.primaryOf("flushed and written").set(0, "flushed and written", "v", time.Second)
-				if err := c.nodes[0].Flush(keyspace.All, 0, Level{Level: quorum.Quorum}); err != nil {
+				if err := c.nodes[0].Flush(keyspace.All, 0, quorum.Choice{Level: quorum.Quorum}); err != nil {
 					t.Fatal(err)
 				}
 				write("flushed and written", count)
@@ -218,8 +218,8 @@ func (o *fieldOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte(o.key)}}, Elements: []object.ElementRef{{Sub: object.Field([]byte("f"))}}}
 }
 
-func (*fieldOp) Needs() Needs     { return Needs{} }
-func (*fieldOp) Outcome() Outcome { return Outcome{} }
+func (*fieldOp) Needs() request.Needs     { return request.Needs{} }
+func (*fieldOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *fieldOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	sub := object.Field([]byte("f"))
@@ -233,7 +233,7 @@ func (o *fieldOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 
 func (b *bench) at(level quorum.Level, o *fieldOp) *fieldOp {
 	b.t.Helper()
-	b.run(&Call{Request: dynamo.Request{Op: o, Slot: slotOf(o.key), Write: o.value != "", ReadLevel: Level{Level: level}, WriteLevel: Level{Level: level}}})
+	b.run(&Call{Request: request.Request{Op: o, Slot: slotOf(o.key), Write: o.value != "", ReadLevel: quorum.Choice{Level: level}, WriteLevel: quorum.Choice{Level: level}}})
 	return o
 }
 
@@ -297,7 +297,7 @@ func TestCountsAfterMissedFlush(t *testing.T) {
 		c.cutOff(first, true)
 		time.Sleep(5 * time.Second)
 		second := c.primaryOf("h")
-		if err := second.node.Flush(keyspace.All, 0, Level{Level: quorum.Quorum}); err != nil {
+		if err := second.node.Flush(keyspace.All, 0, quorum.Choice{Level: quorum.Quorum}); err != nil {
 			t.Fatal(err)
 		}
 		second.setField("h", "f", "newer", 0)
@@ -440,8 +440,8 @@ func (o *counting) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{o.ref}, Elements: []object.ElementRef{{Count: true}}}
 }
 
-func (*counting) Needs() Needs     { return Needs{} }
-func (*counting) Outcome() Outcome { return Outcome{} }
+func (*counting) Needs() request.Needs     { return request.Needs{} }
+func (*counting) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *counting) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	o.count = v.Keys[0].Count(object.SubHashField)
@@ -473,7 +473,7 @@ func TestCountAfterExpiryLasts(t *testing.T) {
 		}
 		for range 2 {
 			o := &counting{op: op{ref: object.KeyRef{Name: []byte("h")}}}
-			b.run(&Call{Request: dynamo.Request{Op: o, Slot: slotOf("h")}})
+			b.run(&Call{Request: request.Request{Op: o, Slot: slotOf("h")}})
 			if o.count != 1995 {
 				t.Errorf("%d fields", o.count)
 			}
@@ -560,8 +560,8 @@ type expiringSet struct{ key [1]object.KeyRef }
 
 func (o *expiringSet) Reads() object.ReadSet { return object.ReadSet{Keys: o.key[:], Blind: true} }
 
-func (*expiringSet) Needs() Needs     { return Needs{} }
-func (*expiringSet) Outcome() Outcome { return Outcome{} }
+func (*expiringSet) Needs() request.Needs     { return request.Needs{} }
+func (*expiringSet) Outcome() request.Outcome { return request.Outcome{} }
 
 func (*expiringSet) Eval(_ *object.Input, _ *object.View, m *object.Mutation) {
 	m.Set(0, []byte("v"), time.Now().Add(time.Minute).UnixMilli())
@@ -569,8 +569,8 @@ func (*expiringSet) Eval(_ *object.Input, _ *object.View, m *object.Mutation) {
 
 func setExpiring(t *testing.T, n *Node, key string, level quorum.Level) {
 	t.Helper()
-	op, at := &expiringSet{key: [1]object.KeyRef{{Name: []byte(key)}}}, Level{Level: level}
-	call := &Call{Request: dynamo.Request{Op: op, Slot: slotOf(key), Write: true, ReadLevel: at, WriteLevel: at}}
+	op, at := &expiringSet{key: [1]object.KeyRef{{Name: []byte(key)}}}, quorum.Choice{Level: level}
+	call := &Call{Request: request.Request{Op: op, Slot: slotOf(key), Write: true, ReadLevel: at, WriteLevel: at}}
 	n.Start(call)
 	if n.Finish([]*Call{call}); call.Err != nil {
 		t.Fatal(call.Err)
@@ -582,11 +582,11 @@ func TestEvictionPassesOverKeysThatNeedAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sessions, pages = 400, 100
 		c := newTestCluster(t, 3, 3, func(o *Options) {
-			o.WriteLevel = func(name []byte) Level {
+			o.WriteLevel = func(name []byte) quorum.Choice {
 				if name[0] == 'p' {
-					return Level{Level: quorum.One}
+					return quorum.Choice{Level: quorum.One}
 				}
-				return Level{Level: quorum.Quorum}
+				return quorum.Choice{Level: quorum.Quorum}
 			}
 		})
 		n := c.nodes[0]
@@ -641,7 +641,7 @@ func TestRemovalWithoutMajority(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/sweep=%v", tc.name, sweep), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					c := newTestCluster(t, tc.replicas, tc.replicas, func(o *Options) {
-						o.WriteLevel = func([]byte) Level { return Level{Level: tc.level} }
+						o.WriteLevel = func([]byte) quorum.Choice { return quorum.Choice{Level: tc.level} }
 						if tc.cache {
 							o.Lifetime = func([]byte) time.Duration { return time.Hour }
 						}
@@ -684,7 +684,7 @@ func TestRemovalWithoutMajority(t *testing.T) {
 func TestWorkersShareTheWaitForAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2, 2, func(o *Options) {
-			o.WriteLevel = func([]byte) Level { return Level{Level: quorum.One} }
+			o.WriteLevel = func([]byte) quorum.Choice { return quorum.Choice{Level: quorum.One} }
 			o.Lifetime = func([]byte) time.Duration { return time.Hour }
 		})
 		time.Sleep(time.Second)

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -76,7 +76,7 @@ func TestMessagesOfALargeCluster(t *testing.T) {
 func TestSlowNodeDelaysOnlyItsSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newTestCluster(t, 5, 3).nodes[0]
-		n.busy.Receive(2, &wire.Notice{What: dynamo.NoticeBusy, Body: []byte{1}})
+		n.busy.Receive(2, &wire.Notice{What: local.NoticeBusy, Body: []byte{1}})
 		n.sweeper.Delays.Set(3, time.Second)
 		for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
 			stalled, delayed := n.WriteStallAt(slot), n.Expirer().Delays(slot)

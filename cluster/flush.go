@@ -7,7 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -31,12 +32,12 @@ const (
 //
 // A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition,
 // at the given level. LINEAR is QUORUM there, since a flush is no transaction. After an error only some partitions are flushed.
-func (n *Node) Flush(scope keyspace.Scope, db int, level Level) error {
+func (n *Node) Flush(scope keyspace.Scope, db int, level quorum.Choice) error {
 	return n.FlushFor(keyspace.ClientMap{}, scope, db, level)
 }
 
 // FlushFor is Flush, and also flushes the partitions of the primaries that a client's slot map may lack.
-func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level Level) error {
+func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level quorum.Choice) error {
 	op := flushOp(inventory.AllDBs &^ n.outbox.FeedDB()) // the feed reports the flush, so it must outlive it
 	if db >= 0 {
 		op = flushOp(object.DBSetOf(uint8(db)))
@@ -44,7 +45,7 @@ func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, leve
 	if n.view.Alone() {
 		j := &Joint{All: true, flush: object.DBSet(op)}
 		j.Op, j.Write = op, true
-		if level.Level == LevelLinear {
+		if level.Level == quorum.Linear {
 			j.WriteLevel = level // so it is synced
 		}
 		n.opener.flushing.RLock()
@@ -56,8 +57,8 @@ func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, leve
 			return flushError(j.Err)
 		}
 	}
-	if level.Level == LevelLinear {
-		level.Level = LevelQuorum
+	if level.Level == quorum.Linear {
+		level.Level = quorum.Quorum
 	}
 	covers := n.Keyspace().CoversFor(m, scope)
 	inScope := make([]byte, len(n.partitions))
@@ -72,7 +73,7 @@ func (n *Node) flushPartitions(t flushTarget, wanted object.DBSet) error {
 	var calls []*Call
 	for i, dbs := range planFlush(n.occupancy.find(), wanted, n.Ring(), t.covers) {
 		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
-			calls = append(calls, n.startFlush(op, slot, t.level, n.Time()+dynamo.Time(ask.Timeout)))
+			calls = append(calls, n.startFlush(op, slot, t.level, n.Time()+timing.Time(ask.Timeout)))
 		}
 		if len(calls) < flushWindow && i < len(n.partitions)-1 {
 			continue
@@ -85,8 +86,8 @@ func (n *Node) flushPartitions(t flushTarget, wanted object.DBSet) error {
 	return nil
 }
 
-func (n *Node) startFlush(op flushOp, slot object.Slot, level Level, deadline dynamo.Time) *Call {
-	c := &Call{Request: dynamo.Request{Op: op, Slot: slot, Write: true, WriteLevel: level, ReadLevel: Level{Level: quorum.Quorum}, Deadline: deadline}}
+func (n *Node) startFlush(op flushOp, slot object.Slot, level quorum.Choice, deadline timing.Time) *Call {
+	c := &Call{Request: request.Request{Op: op, Slot: slot, Write: true, WriteLevel: level, ReadLevel: quorum.Choice{Level: quorum.Quorum}, Deadline: deadline}}
 	n.Start(c)
 	return c
 }
@@ -97,7 +98,7 @@ func (n *Node) finishFlushes(calls []*Call) error {
 		n.Finish(calls)
 		var unknown []*Call
 		for _, c := range calls {
-			if _, timeout := errors.AsType[*TimeoutError](c.Err); timeout && try < flushTries && n.Time() < c.Deadline {
+			if _, timeout := errors.AsType[*request.TimeoutError](c.Err); timeout && try < flushTries && n.Time() < c.Deadline {
 				unknown = append(unknown, c)
 			} else if c.Err != nil {
 				return c.Err
@@ -211,9 +212,9 @@ type flushOp object.DBSet
 // bodyFlush is the first byte of a forwarded flush, and the databases follow. No forwarded command begins with it.
 const bodyFlush = 0
 
-func (o flushOp) Needs() Needs { return Needs{Forward: o} }
+func (o flushOp) Needs() request.Needs { return request.Needs{Forward: o} }
 
-func (flushOp) Outcome() Outcome { return Outcome{} }
+func (flushOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: object.DBSet(o)} }
 
@@ -234,7 +235,7 @@ func (flushOp) TakeReply([]byte) {}
 var errFlushBody = errors.New("cluster: a flush of no database")
 
 // parseFlush reads the body of a forwarded flush; false if it is another operation.
-func parseFlush(body []byte) (dynamo.ForwardedOp, bool, error) {
+func parseFlush(body []byte) (request.ForwardedOp, bool, error) {
 	if len(body) == 0 || body[0] != bodyFlush {
 		return nil, false, nil
 	}
@@ -264,7 +265,7 @@ type flushQueue struct {
 
 // flushTarget is equal for flushes that need the same replicas, and so can share a result.
 type flushTarget struct {
-	level      Level
+	level      quorum.Choice
 	partitions string // a byte for each partition: 1 if it is in the scope
 }
 

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/register"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -207,7 +209,7 @@ func (p *partition) canRegainLocked() bool { return p.open.Load() && !p.alone &&
 // shown or written, but other owners have all of it: so it is quarantined as a whole until it can be fetched. It reports whether that is so.
 func (p *partition) darken(why error) bool {
 	n := p.node
-	if !errors.Is(why, object.ErrCorrupt) || errors.Is(why, dynamo.ErrMarkUnreadable) || len(n.Ring().Owners(ring.Partition(p.number))) < 2 {
+	if !errors.Is(why, object.ErrCorrupt) || errors.Is(why, local.ErrMarkUnreadable) || len(n.Ring().Owners(ring.Partition(p.number))) < 2 {
 		return false
 	}
 	span := n.partitions.span(p.number)
@@ -367,7 +369,7 @@ func (h *healer) distrustLocked(p *partition, space byte) (err error) {
 	case space == object.SpaceCounts:
 		p.inventory.Unsave() // the counts in memory are intact
 	case p.open.Load():
-		batches := p.stepLocked(h.view.Time(), nil, func(dynamo.Time) { p.core.Audit.DropJournal() })
+		batches := p.stepLocked(h.view.Time(), nil, func(timing.Time) { p.core.Audit.DropJournal() })
 		if len(batches) == 0 {
 			return errJournalKept
 		}

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/keyspace/keycount"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -41,7 +41,7 @@ func (h *hintBytes) room() bool { return h.bound <= 0 || h.sum.Load() < h.bound 
 func (h *hintBytes) known() bool { return h.counted.Load() >= int64(len(h.partitions)) }
 
 // countLocked updates the count for the changes of a partition's batch. The partition's mutex is held.
-func (h *hintBytes) countLocked(partition int, changes []dynamo.HintChange) {
+func (h *hintBytes) countLocked(partition int, changes []local.HintChange) {
 	for i := range changes {
 		c := &changes[i]
 		counted := h.counted.Load()

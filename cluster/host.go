@@ -7,18 +7,21 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// A partition is the dynamo.Host of its core. The core calls it within a step, with the mutex held. A step reads the wall clock
+// A partition is the local.Host of its core. The core calls it within a step, with the mutex held. A step reads the wall clock
 // once, at its beginning.
-var _ dynamo.Host = (*partition)(nil)
+var _ local.Host = (*partition)(nil)
 
-// Get implements dynamo.Host.
+// Get implements local.Host.
 func (p *partition) Get(dst, key []byte) ([]byte, error) {
 	row, err := p.rows().Get(dst, key)
-	p.workedLocked(dynamo.Work{Rows: 1, Bytes: len(row)})
+	p.workedLocked(timing.Work{Rows: 1, Bytes: len(row)})
 	if object.PeekDetached(row) != 0 {
 		p.node.warmer.ExpectStrings()
 	}
@@ -28,12 +31,12 @@ func (p *partition) Get(dst, key []byte) ([]byte, error) {
 	return row, err
 }
 
-// Scan implements dynamo.Host.
+// Scan implements local.Host.
 func (p *partition) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return p.node.warmer.Watch(p.rows()).Scan(lo, hi, p.meteredLocked(fn))
 }
 
-// ScanBack implements dynamo.Host.
+// ScanBack implements local.Host.
 func (p *partition) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return p.node.warmer.Watch(p.rows()).ScanBack(lo, hi, p.meteredLocked(fn))
 }
@@ -49,10 +52,10 @@ func (p *partition) rows() object.Rows {
 	return p.node.store
 }
 
-// Now implements dynamo.Host.
+// Now implements local.Host.
 func (p *partition) Now() object.HLC { return max(p.present, p.node.clock.Latest()) }
 
-// Tick implements dynamo.Host. The clock is ahead of all stamps that this node has issued or observed. If above is ahead of the
+// Tick implements local.Host. The clock is ahead of all stamps that this node has issued or observed. If above is ahead of the
 // clock, the clock's state was lost; then the clock follows above as far as it would follow a peer's clock.
 func (p *partition) Tick(above object.HLC, n int) (object.HLC, bool) {
 	clock := p.node.clock
@@ -64,7 +67,7 @@ func (p *partition) Tick(above object.HLC, n int) (object.HLC, bool) {
 	return clock.Tick(p.present, n)
 }
 
-// Observe implements dynamo.Host. It refuses a reading for which the ceiling leaves no room, because raising the ceiling waits
+// Observe implements local.Host. It refuses a reading for which the ceiling leaves no room, because raising the ceiling waits
 // for the disk, which must not happen under the mutex. A reading that is too far ahead never has room, and is refused for its
 // drift.
 func (p *partition) Observe(peer object.HLC) error {
@@ -87,12 +90,12 @@ func (p *partition) Observe(peer object.HLC) error {
 	return nil
 }
 
-var errNoRoom = fmt.Errorf("observe a peer's clock: %w", dynamo.ErrClockCeiling)
+var errNoRoom = fmt.Errorf("observe a peer's clock: %w", request.ErrClockCeiling)
 
-// Alive implements dynamo.Host.
+// Alive implements local.Host.
 func (p *partition) Alive(id object.NodeID) bool { return p.node.view.Reachable(id) }
 
-// HintRoom implements dynamo.Host.
+// HintRoom implements local.Host.
 func (p *partition) HintRoom() bool { return p.node.hints.room() }
 
 const (
@@ -102,19 +105,19 @@ const (
 	timedAnswers = 8
 )
 
-// ReadBegins implements dynamo.Host.
-func (p *partition) ReadBegins() dynamo.Time {
+// ReadBegins implements local.Host.
+func (p *partition) ReadBegins() timing.Time {
 	h := &p.node.hedger
 	if p.reads++; p.reads%readsAtOnce == 0 {
 		h.mu.Lock()
 		h.slow.Store(int64(h.pace.ReadsBegin(readsAtOnce)))
 		h.mu.Unlock()
 	}
-	return dynamo.Time(h.slow.Load())
+	return timing.Time(h.slow.Load())
 }
 
-// ReadTook implements dynamo.Host.
-func (p *partition) ReadTook(t dynamo.Time) {
+// ReadTook implements local.Host.
+func (p *partition) ReadTook(t timing.Time) {
 	if p.answers++; p.answers%timedAnswers != 0 {
 		return
 	}
@@ -124,12 +127,12 @@ func (p *partition) ReadTook(t dynamo.Time) {
 	h.pace.ReadTook(t)
 }
 
-// Hedge implements dynamo.Host.
+// Hedge implements local.Host.
 func (p *partition) Hedge(questions int) bool { return p.node.hedger.Hedge(questions) }
 
 // hedger decides when a slow read asks more replicas. It is one dynamo.Pace for all reads of the node.
 type hedger struct {
-	slow atomic.Int64 // a dynamo.Time: after how long a read counts as slow
+	slow atomic.Int64 // a timing.Time: after how long a read counts as slow
 
 	mu   sync.Mutex
 	pace dynamo.Pace
@@ -149,11 +152,11 @@ func (h *hedger) Hedge(questions int) bool {
 	return h.pace.Hedge(questions)
 }
 
-// Random implements dynamo.Host.
+// Random implements local.Host.
 func (p *partition) Random() uint64 { return rand.Uint64() }
 
-// Parse implements dynamo.Host.
-func (p *partition) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
+// Parse implements local.Host.
+func (p *partition) Parse(slot object.Slot, body []byte) (request.ForwardedOp, error) {
 	if string(body) == barrierBody {
 		return barrierOp{}, nil
 	}

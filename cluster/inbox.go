@@ -7,7 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/cluster/operation/multislot"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/readahead"
@@ -55,7 +58,7 @@ type Inbox struct {
 
 const (
 	// detachAfter is how long a step may delay the other messages of its link.
-	detachAfter = 8 * dynamo.Millisecond
+	detachAfter = 8 * timing.Millisecond
 	// receiveAtOnce is how many messages share one reading of the clocks.
 	receiveAtOnce = 64
 	// waitsForStore marks the number of a step that only waits for the store.
@@ -78,7 +81,7 @@ type delivery struct {
 
 	// guarded by Inbox.mu:
 	seen   uint64 // step, when the ticker last looked
-	seenAt dynamo.Time
+	seenAt timing.Time
 }
 
 // Inbox returns the receiver for the node's links.
@@ -238,7 +241,7 @@ func (in *Inbox) unwatch(d *delivery) {
 }
 
 // tick ends the wait of parked requests, and detaches the steps that have taken too long. Only the ticker calls it.
-func (in *Inbox) tick(now dynamo.Time) {
+func (in *Inbox) tick(now timing.Time) {
 	if expired := in.router.parked.take(now, 0); len(expired) > 0 {
 		in.running.Go(func() { in.commitWaiters.hand(in.router.unpark(expired)) }) // the ticker must not wait for a partition
 	}
@@ -260,7 +263,7 @@ func (in *Inbox) tick(now dynamo.Time) {
 }
 
 // detachLocked leaves a step to its goroutine, and continues the delivery on a new goroutine.
-func (in *Inbox) detachLocked(d *delivery, now dynamo.Time) {
+func (in *Inbox) detachLocked(d *delivery, now timing.Time) {
 	if d.part != nil {
 		in.openBacklogLocked(d.part, d.message, now)
 	}
@@ -277,7 +280,7 @@ type backlog struct {
 	messages []postponed
 	detached int         // goroutines whose step was detached. The last of them handles the messages
 	bytes    int         // counted for the messages of the steps under way
-	movedAt  dynamo.Time // when the backlog was opened, or a message was last taken from it
+	movedAt  timing.Time // when the backlog was opened, or a message was last taken from it
 }
 
 type postponed struct {
@@ -293,7 +296,7 @@ const (
 	minMessageBytes = 4 << 10
 	// stuckAfter is how long a backlog may stand still while no large step explains it. After that the disk probably hangs. Readers then
 	// wait and answer no pings, so that the peers stop using this node.
-	stuckAfter = 1000 * dynamo.Millisecond
+	stuckAfter = 1000 * timing.Millisecond
 )
 
 func backlogBytes(m wire.Message) int {
@@ -302,7 +305,7 @@ func backlogBytes(m wire.Message) int {
 }
 
 // openBacklogLocked records that the step of a message was detached.
-func (in *Inbox) openBacklogLocked(p *partition, m wire.Message, now dynamo.Time) {
+func (in *Inbox) openBacklogLocked(p *partition, m wire.Message, now timing.Time) {
 	b := p.backlog.Load()
 	if b == nil {
 		b = &backlog{movedAt: now}
@@ -352,7 +355,7 @@ func (in *Inbox) drain(p *partition) {
 }
 
 // takeNext returns the oldest message of the backlog. It returns false if another goroutine will handle the backlog, or the backlog has ended.
-func (in *Inbox) takeNext(p *partition, now dynamo.Time) (postponed, bool) {
+func (in *Inbox) takeNext(p *partition, now timing.Time) (postponed, bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	b := p.backlog.Load()
@@ -424,11 +427,11 @@ func partitionOf(m wire.Message) (partition int, ok bool) {
 	case *wire.Ask, *wire.Answer:
 		p, ok := dynamo.PermissionOf(m)
 		if !ok {
-			p, ok = dynamo.RoundOf(m)
+			p, ok = repair.RoundOf(m)
 		}
 		return int(p), ok
 	case *wire.Notice:
-		return int(of.Partition), of.What == dynamo.NoticeDelay
+		return int(of.Partition), of.What == local.NoticeDelay
 	case *wire.MultiRead, *wire.MultiReadReply, *wire.MultiStep, *wire.MultiStepReply, *wire.Ring:
 		return 0, false
 	}
@@ -444,7 +447,7 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) {
 		r.asks.Answered(m)
 	case *wire.Notice:
 		switch m.What {
-		case dynamo.NoticeBusy:
+		case local.NoticeBusy:
 			r.busy.Receive(from, m)
 		default:
 			r.pubsub.Receive(from, m)
@@ -482,7 +485,7 @@ type parked struct {
 type parkedMessage struct {
 	from    object.NodeID
 	message wire.Message
-	until   dynamo.Time
+	until   timing.Time
 	bytes   int
 }
 
@@ -490,7 +493,7 @@ const (
 	maxParked      = 4096
 	maxParkedBytes = 16 << 20
 	// parkFor bounds how long a request is parked.
-	parkFor = 1000 * dynamo.Millisecond
+	parkFor = 1000 * timing.Millisecond
 )
 
 // park keeps a request of a later epoch than the node's. It reports whether the message is parked. Replies are not, since they
@@ -510,7 +513,7 @@ func (r *router) park(from object.NodeID, m wire.Message) bool {
 	}
 	now := r.view.Time()
 	keep := parkFor
-	if b := dynamo.Time(h.Budget) * dynamo.Millisecond; b > 0 && b < keep {
+	if b := timing.Time(h.Budget) * timing.Millisecond; b > 0 && b < keep {
 		keep = b
 	}
 	q := &r.parked
@@ -528,7 +531,7 @@ func (r *router) park(from object.NodeID, m wire.Message) bool {
 }
 
 // take removes the requests whose wait is over, and returns them in the order of their arrival.
-func (q *parked) take(now dynamo.Time, adopted ring.Epoch) (due []parkedMessage) {
+func (q *parked) take(now timing.Time, adopted ring.Epoch) (due []parkedMessage) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.waiting = slices.DeleteFunc(q.waiting, func(p parkedMessage) bool {

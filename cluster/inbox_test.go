@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/busy"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -209,7 +209,7 @@ func TestOthersPassALongStep(t *testing.T) {
 	p := &n.partitions[0]
 	p.holds.Store(true)
 	eventually(t, "the commit waiter", inBackground(func() { p.settled(new(instant), 0, nil) }))
-	eventually(t, "the standstill", inBackground(func() { n.ticker.Standstill.Check(n.Time() + 1000*dynamo.Millisecond) }))
+	eventually(t, "the standstill", inBackground(func() { n.ticker.Standstill.Check(n.Time() + 1000*timing.Millisecond) }))
 }
 
 func (sentMessages) Linked(object.NodeID) bool                        { return true }

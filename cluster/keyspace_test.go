@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -106,7 +107,7 @@ func testFlush(t *testing.T, db int, value string, others, restart bool) {
 		}
 	}
 	synctest.Wait()
-	if err := b.node.Flush(keyspace.All, db, Level{}); err != nil {
+	if err := b.node.Flush(keyspace.All, db, quorum.Choice{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, ok := b.get(0, "key7"); ok {

@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/view/lateness"
@@ -20,7 +20,7 @@ func (n *Node) watchLateness(o *Options) {
 		// Only the detector looks at the answer, so the question has no id.
 		Probe:     func(to object.NodeID) bool { return n.asks.Send(to, 0, ask.Probe, nil, 0) },
 		Witnesses: func() []object.NodeID { return n.view.ReachableOthers(n.view.Others()) },
-		Distance:  func(id object.NodeID) Time { return Time(o.Distance(id)) },
+		Distance:  func(id object.NodeID) timing.Time { return timing.Time(o.Distance(id)) },
 		Busy:      func(id object.NodeID) bool { return n.busy.Until(id) > n.Time() },
 		OnOverdue: func(id object.NodeID) { n.done.Go(func() { n.passOver(id) }) },
 	})
@@ -52,7 +52,7 @@ func (n *Node) passOver(id object.NodeID) {
 	n.log.Debug("a peer is late", "peer", id)
 	n.partitions.everyLocked(func(p *partition) {
 		if p.core.Busy() {
-			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { p.core.Overdue(now, id) }))
+			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now timing.Time) { p.core.Overdue(now, id) }))
 		}
 	})
 }

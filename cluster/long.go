@@ -8,7 +8,8 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -30,7 +31,7 @@ func yielding(fn func(key, row []byte) bool) func(key, row []byte) bool {
 }
 
 // request returns the request that the core has run for the call.
-func (c *Call) request() *dynamo.Request {
+func (c *Call) request() *request.Request {
 	if c.several {
 		return &c.coreRequest.Request
 	}
@@ -54,7 +55,7 @@ func (c *Call) Elements(ref object.KeyRef, kind byte, clear object.Stamp, at obj
 }
 
 // elements is Call.Elements for any request.
-func (l *longReads) elements(r *dynamo.Request, ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
+func (l *longReads) elements(r *request.Request, ref object.KeyRef, kind byte, clear object.Stamp, at object.HLC) *Elements {
 	row := append(object.AppendRowKey(nil, l.secret, r.Slot, ref, nil), kind)
 	return &Elements{snapshot: r.Snapshot, row: row, clear: clear, at: at, next: row, walks: l.walks}
 }
@@ -134,8 +135,8 @@ func (s *longSnapshot) Close() error {
 	return nil
 }
 
-// snapshot is dynamo.Options.Snapshot.
-func (l *longReads) snapshot(r *dynamo.Request) object.Snapshot {
+// snapshot is local.Options.Snapshot.
+func (l *longReads) snapshot(r *request.Request) object.Snapshot {
 	s := &longSnapshot{Snapshot: l.take(r.Slot), of: l}
 	if r.Op.Needs().Long != nil { // a peer's operation
 		l.mu.Lock()
@@ -149,8 +150,8 @@ func (l *longReads) snapshot(r *dynamo.Request) object.Snapshot {
 }
 
 // walk does the walk that the error of a request asks for, if any. It reports whether the request can begin again.
-func (l *longReads) walk(r *dynamo.Request) (again bool) {
-	u := dynamo.Unwalked(r.Err)
+func (l *longReads) walk(r *request.Request) (again bool) {
+	u := request.Unwalked(r.Err)
 	if u == nil {
 		return false
 	}
@@ -164,13 +165,13 @@ func (l *longReads) walk(r *dynamo.Request) (again bool) {
 }
 
 // finish completes a peer's request that the core has handed over, and gives it back. It does not wait.
-func (l *longReads) finish(p *partition, r *dynamo.Request) {
+func (l *longReads) finish(p *partition, r *request.Request) {
 	l.mu.Lock()
 	closed := l.closed
 	if !closed {
 		l.running.Go(func() {
 			again := l.complete(r)
-			p.step(func(now dynamo.Time) { p.core.Resume(now, r, again) })
+			p.step(func(now timing.Time) { p.core.Resume(now, r, again) })
 		})
 	}
 	l.mu.Unlock()
@@ -180,10 +181,10 @@ func (l *longReads) finish(p *partition, r *dynamo.Request) {
 }
 
 // complete does the work that the core has left. It reports whether the request must run again.
-func (l *longReads) complete(r *dynamo.Request) (again bool) {
+func (l *longReads) complete(r *request.Request) (again bool) {
 	again = l.walk(r)
 	if op := r.Op.Needs().Long; !again && r.Err == nil && op.Unfinished() {
-		r.Err = op.Finish(func(key object.KeyRef, kind byte, clear object.Stamp, at object.HLC) dynamo.Elements {
+		r.Err = op.Finish(func(key object.KeyRef, kind byte, clear object.Stamp, at object.HLC) request.Elements {
 			return l.elements(r, key, kind, clear, at)
 		})
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/memstore"
@@ -25,8 +25,8 @@ func (o *wholeOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{o.ref}, Elements: []object.ElementRef{{Long: true}}}
 }
 
-func (*wholeOp) Needs() Needs     { return Needs{} }
-func (*wholeOp) Outcome() Outcome { return Outcome{} }
+func (*wholeOp) Needs() request.Needs     { return request.Needs{} }
+func (*wholeOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *wholeOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	k := &v.Keys[0]
@@ -53,7 +53,7 @@ func testElementsOfALongHash(t *testing.T) {
 		b.hash(name, size, 0)
 		for _, able := range []bool{false, true} {
 			o := &wholeOp{ref: object.KeyRef{Name: []byte(name)}}
-			c := &Call{Request: dynamo.Request{Op: o, Slot: slotOf(name), ReadsLong: able}}
+			c := &Call{Request: request.Request{Op: o, Slot: slotOf(name), ReadsLong: able}}
 			b.run(c)
 			if long := able && size > rows.LongElements; o.long != long || o.count != size || (o.loads == 0) != long {
 				t.Fatalf("%d elements, able %v: long %v, %d counted, %d loaded", size, able, o.long, o.count, o.loads)

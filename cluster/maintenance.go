@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/maintain"
@@ -140,7 +141,7 @@ func (m maintainedNode) awaitDurable(partition int) error {
 	p.mu.Lock()
 	batch := p.core.Applied()
 	p.mu.Unlock()
-	return p.await(batch, m.view.Time()+dynamo.Time(ask.Timeout))
+	return p.await(batch, m.view.Time()+timing.Time(ask.Timeout))
 }
 
 func (m maintainedNode) counting(partition int) bool {
@@ -159,7 +160,7 @@ type lockedPartition struct {
 func (l *lockedPartition) Core() *dynamo.Partition { return l.p.core }
 func (l *lockedPartition) Watch() *maintain.Watch  { return &l.p.watch }
 
-func (l *lockedPartition) Step(fn func(now dynamo.Time)) {
+func (l *lockedPartition) Step(fn func(now timing.Time)) {
 	p := l.p
 	l.batches = p.stepLocked(p.node.Time(), l.batches, fn)
 	p.scheduleRepairLocked() // readyLocked leaves that out on a standalone node
@@ -167,7 +168,7 @@ func (l *lockedPartition) Step(fn func(now dynamo.Time)) {
 
 func (l *lockedPartition) Move() {
 	p := l.p
-	l.Step(func(now dynamo.Time) {
+	l.Step(func(now timing.Time) {
 		p.left = p.core.Transfer().Left
 		p.core.Move(now)
 		p.left = false

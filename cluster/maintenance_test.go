@@ -6,8 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
 	"github.com/rondokv/rondo/datatype/object"
@@ -20,7 +21,7 @@ func TestMaintenanceBorrowsAWorkspace(t *testing.T) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		locked, during := lockedPartition{p: p}, false
-		locked.Step(func(dynamo.Time) { during = p.core.Borrowing() })
+		locked.Step(func(timing.Time) { during = p.core.Borrowing() })
 		if after := p.core.Borrowing(); !during || after {
 			t.Errorf("the partition has a workspace during the step: %v, and after it: %v", during, after)
 		}
@@ -114,7 +115,7 @@ func TestOutgrownJournalIsDropped(t *testing.T) {
 		h := v.homes[1]
 		h.writeAll(t, "1")
 		for range 100 {
-			if _, err := h.do("SET "+strings.Repeat("k", 4000)+" 1", Level{Level: LevelAll}); err != nil {
+			if _, err := h.do("SET "+strings.Repeat("k", 4000)+" 1", quorum.Choice{Level: quorum.All}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(2 * time.Second)

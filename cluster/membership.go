@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -39,7 +39,7 @@ func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []sto
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.alone = alone
-	batches = p.stepLocked(p.node.Time(), batches, func(now dynamo.Time) { p.core.SwitchRing(now, r) })
+	batches = p.stepLocked(p.node.Time(), batches, func(now timing.Time) { p.core.SwitchRing(now, r) })
 	if alone {
 		p.timer.Store(0)
 	}

@@ -9,7 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/member/keeper"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -131,7 +133,7 @@ func (h *cottage) serve(d *ring.Document) {
 	o := Options{
 		Store: memstore.WithLock(memstore.New()), ID: h.id, Inc: 1, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 1024,
 		RaiseCeiling: func(object.HLC) error { return nil }, Ring: r, Links: h, Alive: func(object.NodeID) bool { return true },
-		Parse:  func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil },
+		Parse:  func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil },
 		Keeper: h.keeper,
 	}
 	if v.tune != nil {
@@ -177,9 +179,9 @@ func (v *hamlet) close() {
 	v.out.Wait()
 }
 
-func (h *cottage) do(text string, level Level) (string, error) {
+func (h *cottage) do(text string, level quorum.Choice) (string, error) {
 	op := parseTextOp(text)
-	c := &Call{Request: dynamo.Request{Op: op, Slot: object.Slot(len(op.key)) * 4321 % object.SlotCount, Write: op.verb == "SET", ReadLevel: level, WriteLevel: level}}
+	c := &Call{Request: request.Request{Op: op, Slot: object.Slot(len(op.key)) * 4321 % object.SlotCount, Write: op.verb == "SET", ReadLevel: level, WriteLevel: level}}
 	h.node.Start(c)
 	h.node.Finish([]*Call{c})
 	return op.reply, c.Err
@@ -191,7 +193,7 @@ func hamletKeys() []string { return []string{"a", "bb", "ccc", "dddd", "eeeee"} 
 func (h *cottage) writeAll(t *testing.T, value string) {
 	t.Helper()
 	for _, k := range hamletKeys() {
-		if _, err := h.do("SET "+k+" "+value, Level{Level: LevelAll}); err != nil {
+		if _, err := h.do("SET "+k+" "+value, quorum.Choice{Level: quorum.All}); err != nil {
 			t.Fatalf("%s: %v", k, err)
 		}
 	}
@@ -201,7 +203,7 @@ func (h *cottage) writeAll(t *testing.T, value string) {
 func (h *cottage) readAll(t *testing.T, value string) {
 	t.Helper()
 	for _, k := range hamletKeys() {
-		if got, err := h.do("GET "+k, Level{Level: LevelAll}); err != nil || got != value {
+		if got, err := h.do("GET "+k, quorum.Choice{Level: quorum.All}); err != nil || got != value {
 			t.Fatalf("%s: %q, %v; want %s", k, got, err, value)
 		}
 	}
@@ -256,7 +258,7 @@ func TestAloneAndNotAlone(t *testing.T) {
 		first.readAll(t, "2")
 		second.readAll(t, "2")
 		second.writeAll(t, "3")
-		if err := first.node.Flush(keyspace.All, 1, Level{Level: LevelAll}); err != nil {
+		if err := first.node.Flush(keyspace.All, 1, quorum.Choice{Level: quorum.All}); err != nil {
 			t.Error(err)
 		}
 
@@ -276,7 +278,7 @@ func TestAloneAndNotAlone(t *testing.T) {
 		if size, err := second.node.Keyspace().Size(keyspace.All, 0); err != nil || size != int64(len(hamletKeys())) {
 			t.Errorf("%d keys, %v", size, err)
 		}
-		if err := second.node.Flush(keyspace.All, -1, Level{}); err != nil {
+		if err := second.node.Flush(keyspace.All, -1, quorum.Choice{}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -305,7 +307,7 @@ func testParked(t *testing.T) {
 		t.Error("what is of the present epoch is parked")
 	}
 	q := &h.node.inbox.router.parked
-	if due := q.take(h.node.Time()+600*dynamo.Millisecond, 1); len(q.waiting) != 1 || len(due) != 1 {
+	if due := q.take(h.node.Time()+600*timing.Millisecond, 1); len(q.waiting) != 1 || len(due) != 1 {
 		t.Errorf("after 600 ms %d wait, and %d are due", len(q.waiting), len(due))
 	}
 	for range maxParked + 10 {
@@ -438,7 +440,7 @@ func testSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
 	for i := range n.partitions {
 		p := ring.Partition(i)
 		want := first.PreferenceList(p)[0] == 1 && n.Ring().PreferenceList(p)[0] != 1
-		if got := n.partitions[i].core.Transfer().Role == dynamo.TransferClear; got != want {
+		if got := n.partitions[i].core.Transfer().Role == transfer.Clear; got != want {
 			t.Errorf("partition %d is to be handed over: %v, want %v", i, got, want)
 		}
 	}
@@ -480,7 +482,7 @@ func testSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 	check(err)
 	adopt(plan.Next)
 	for i, number := range plan.Next.Moving[1:] { // the first is not loaded, like a partition with kept rows
-		check(loadNothing(&n.partitions[number], &dynamo.LoadHead{Unaudited: i%2 == 0}))
+		check(loadNothing(&n.partitions[number], &transfer.LoadHead{Unaudited: i%2 == 0}))
 	}
 	copying, _ := ring.Next(plan.Next, func(ring.NodeID) ring.Known {
 		return ring.Known{Alive: true, Adopted: plan.Next.Epoch, Copied: plan.Next.Epoch}
@@ -489,15 +491,15 @@ func testSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 }
 
 // loadNothing completes a partition's load as if its source were empty.
-func loadNothing(p *partition, source *dynamo.LoadHead) error {
-	var attempt dynamo.LoadAttempt
+func loadNothing(p *partition, source *transfer.LoadHead) error {
+	var attempt transfer.LoadAttempt
 	var begun, ended error
 	now, load := p.node.Time(), &p.core.Load
 	p.mu.Lock()
 	batches := p.stepLocked(now, nil, p.core.Move)
-	batches = p.stepLocked(now, batches, func(dynamo.Time) { attempt, begun = load.Begin(now) })
-	batches = p.stepLocked(now, batches, func(dynamo.Time) {
-		ended = load.Store(now, &attempt, &dynamo.LoadBatch{Head: source, Position: attempt.Rest.Hi})
+	batches = p.stepLocked(now, batches, func(timing.Time) { attempt, begun = load.Begin(now) })
+	batches = p.stepLocked(now, batches, func(timing.Time) {
+		ended = load.Store(now, &attempt, &transfer.LoadBatch{Head: source, Position: attempt.Rest.Hi})
 	})
 	p.mu.Unlock()
 	p.node.commitWaiters.hand(batches)

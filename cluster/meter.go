@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/view/busy"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/machine/cores"
@@ -10,7 +10,7 @@ import (
 // stepMeter counts the work of a partition's step. The partition's mutex guards it.
 type stepMeter struct {
 	on    bool        // a step is under way, on a ring of several nodes
-	work  dynamo.Work // not yet added to large
+	work  timing.Work // not yet added to large
 	large *busy.Step  // nil while the step is small
 }
 
@@ -22,7 +22,7 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 	if !p.meter.on {
 		return p.node.store.Apply(ws)
 	}
-	var w dynamo.Work
+	var w timing.Work
 	for i := range ws {
 		if object.IsBundle(ws[i]) {
 			rows, _ := object.BundleSize(ws[i].Row)
@@ -49,13 +49,13 @@ func (p *partition) meteredLocked(fn func(key, row []byte) bool) func(key, row [
 		return fn
 	}
 	return func(key, row []byte) bool {
-		p.workedLocked(dynamo.Work{Rows: 1, Bytes: len(row)})
+		p.workedLocked(timing.Work{Rows: 1, Bytes: len(row)})
 		return fn(key, row)
 	}
 }
 
 // workedLocked counts work that the step under way has done or is about to do.
-func (p *partition) workedLocked(w dynamo.Work) {
+func (p *partition) workedLocked(w timing.Work) {
 	m := &p.meter
 	if !m.on {
 		return
@@ -64,7 +64,7 @@ func (p *partition) workedLocked(w dynamo.Work) {
 	m.work.Bytes += w.Bytes
 	if t := m.work.Time(); t > 0 {
 		cores.UseAll()
-		m.work, m.large = dynamo.Work{}, p.node.busy.Grow(m.large, &p.durable, t)
+		m.work, m.large = timing.Work{}, p.node.busy.Grow(m.large, &p.durable, t)
 	}
 }
 

@@ -3,10 +3,12 @@ package cluster
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/multislot"
 	"github.com/rondokv/rondo/cluster/operation/multislot/multiread"
 	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -22,7 +24,7 @@ import (
 type MultiSlot struct {
 	SlotOf func(object.KeyRef) object.Slot
 	// Limits apply to two-phase commit.
-	Limits SpanLimits
+	Limits span.Limits
 	// Deferred leaves the call to Finish, even on a standalone node. Set it if the call must not overtake a pending call with a MultiSlot.
 	Deferred bool
 	// Program is set if the operation finds keys while it runs.
@@ -76,7 +78,7 @@ const (
 )
 
 // startMulti is Node.Start for a call on several slots.
-func (c *Call) startMulti(now Time, alone bool) {
+func (c *Call) startMulti(now timing.Time, alone bool) {
 	m := c.Multi
 	c.pending, m.path = true, c.Route.Path
 	if m.path != route.Joint && m.path != route.TwoPhase { // a program has left the choice to the node
@@ -91,7 +93,7 @@ func (c *Call) startMulti(now Time, alone bool) {
 }
 
 // startJoint runs a call on several slots under the locks of their partitions. If the node is in a cluster, the call becomes pending.
-func (c *Call) startJoint(now Time) {
+func (c *Call) startJoint(now timing.Time) {
 	m := c.Multi
 	if m.Confirm != nil {
 		c.end(ErrUnconfirmed)
@@ -171,7 +173,7 @@ func (calls multiCalls) runTwoPhase(n *Node) (left multiCalls) {
 		t := span.Transaction{Op: c.Op, Write: c.Write, ReadLevel: c.ReadLevel, WriteLevel: c.WriteLevel, SlotOf: m.SlotOf, Limits: m.Limits}
 		t.Confirm, t.Validation = m.Confirm, m.Validation
 		result, err := n.coordinator.Run(&t, m.Portable && m.Confirm == nil)
-		if errors.Is(err, ErrAlone) {
+		if errors.Is(err, span.ErrAlone) {
 			return calls[i:]
 		}
 		m.Partitions, m.Written, m.Keys, c.Err = max(result.Partitions, 1), result.Written, result.Keys, err
@@ -213,10 +215,12 @@ var ErrBySlot = errors.New("cluster: the keys must be read slot by slot")
 
 // EvalSlot evaluates the part of the operation that is in one slot, if the replicas have agreed there. The part must name its keys in the
 // order of the whole operation.
-func (m *MultiRead) EvalSlot(part Op, slot object.Slot) bool { return m.read.EvalSlot(part, slot) }
+func (m *MultiRead) EvalSlot(part request.Op, slot object.Slot) bool {
+	return m.read.EvalSlot(part, slot)
+}
 
 // startMultiRead is Node.Start for a call with a MultiRead.
-func (c *Call) startMultiRead(rs *multislot.Reader, now dynamo.Time) {
+func (c *Call) startMultiRead(rs *multislot.Reader, now timing.Time) {
 	if !rs.Usable() || c.Linear() {
 		c.end(ErrBySlot)
 		return
@@ -245,19 +249,19 @@ type Survey struct {
 	// Elements is nil, or has for each key a few small elements to read, as object.AppendRef encodes them: names, runs that are Compared, or
 	// all elements of a small collection.
 	Elements [][]byte
-	Level    Level
+	Level    quorum.Choice
 	// Nearest asks this node and as few others as possible, in place of the primaries. It suits a caller that is no waiter.
 	Nearest bool
 }
 
 // surveyPatience is how long a survey waits for a primary before other replicas may take its place.
-const surveyPatience = 100 * dynamo.Millisecond
+const surveyPatience = 100 * timing.Millisecond
 
 // Survey calls see for each key on which the replicas agree, with its index and a view of only that key. The view is valid during the call.
 // A survey never fails and waits for no lock, but it may skip any key. It skips all keys on a standalone node, and at LINEAR.
 func (n *Node) Survey(s Survey, see func(key int, in *object.Input, v *object.View)) {
 	rs := n.multiReads
-	if !rs.Usable() || s.Level.Level == LevelLinear {
+	if !rs.Usable() || s.Level.Level == quorum.Linear {
 		return
 	}
 	o := multiread.Options{Keys: s.Keys, Elements: s.Elements, Level: s.Level.Level, SlotOf: s.SlotOf}

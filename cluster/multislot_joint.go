@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/operation"
 	"github.com/rondokv/rondo/cluster/rows/inventory"
@@ -305,7 +307,7 @@ func (j *Joint) settle() {
 type jointHost struct{ *callHost }
 
 // Begin implements operation.Partition.
-func (h jointHost) Begin(dynamo.Time) {
+func (h jointHost) Begin(timing.Time) {
 	m, j := h.Multi, (*Call)(h.callHost).newJoint()
 	if m.Program != nil {
 		j.SlotOf, j.All, j.Reruns = m.SlotOf, m.Program.NeedsAll() || m.tries == 0 || len(j.Slots) == 0, max(m.tries-1, 0)
@@ -333,7 +335,7 @@ func (jointHost) Pending() bool { return false }
 func (h jointHost) AwaitCeiling() error { return h.node.clock.MakeRoom(hlc.Margin) }
 
 // Overloaded implements operation.Obstacles. A Joint sends no messages.
-func (jointHost) Overloaded(dynamo.Time) bool { return false }
+func (jointHost) Overloaded(timing.Time) bool { return false }
 
 // givenJointHost is a jointHost whose tries all use the Joint that the caller has made.
 type givenJointHost struct {
@@ -342,11 +344,11 @@ type givenJointHost struct {
 }
 
 // Begin implements operation.Partition.
-func (h givenJointHost) Begin(dynamo.Time) { h.Err = h.try(h.joint) }
+func (h givenJointHost) Begin(timing.Time) { h.Err = h.try(h.joint) }
 
 // start runs a Joint that belongs to no Call. When it returns, its writes are visible.
 func (j *Joint) start(n *Node) {
-	h, now := &callHost{Request: dynamo.Request{Op: j.Op, Write: j.Write}, Present: j.Present, node: n}, n.Time()
+	h, now := &callHost{Request: request.Request{Op: j.Op, Write: j.Write}, Present: j.Present, node: n}, n.Time()
 	h.machine.Init(&h.Request, givenJointHost{jointHost{h}, j}, &n.operations, now)
 	h.machine.Start(now)
 	j.Err = h.Err

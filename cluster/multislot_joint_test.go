@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -25,8 +26,8 @@ func (o *sumOp) Reads() (r object.ReadSet) {
 	return r
 }
 
-func (*sumOp) Needs() Needs     { return Needs{} }
-func (*sumOp) Outcome() Outcome { return Outcome{} }
+func (*sumOp) Needs() request.Needs     { return request.Needs{} }
+func (*sumOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *sumOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	o.saw = nil
@@ -140,8 +141,8 @@ func (o *findingOp) Reads() object.ReadSet {
 	return r
 }
 
-func (*findingOp) Needs() Needs     { return Needs{} }
-func (*findingOp) Outcome() Outcome { return Outcome{} }
+func (*findingOp) Needs() request.Needs     { return request.Needs{} }
+func (*findingOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *findingOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.runs++

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/operation/multislot"
 	"github.com/rondokv/rondo/cluster/view/ticker"
@@ -167,7 +168,7 @@ func (r *slotReplica) serveSteps(from object.NodeID, m *wire.MultiStep) {
 }
 
 // Step implements multislot.Replica.
-func (r *slotReplica) Step(m *wire.MultiStep, deadline dynamo.Time, seen []multislot.Batch) (results []wire.SlotResult, _ []multislot.Batch) {
+func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multislot.Batch) (results []wire.SlotResult, _ []multislot.Batch) {
 	results = make([]wire.SlotResult, len(m.Steps))
 	r.loadRanges(r.prefetcher.warmer.WaitForMultiStep(m))
 	at, clock := readClocks(r.View), r.View.Clock
@@ -224,7 +225,7 @@ func (p *partition) stepSlotLocked(at instant, m *wire.MultiStep, i int, result 
 // Drop implements multislot.Replica.
 func (r *slotReplica) Drop(d wire.SlotDrop) {
 	if p := r.partitions.of(d.Slot); p.open.Load() {
-		p.step(func(now dynamo.Time) { p.core.DropSlot(now, d) })
+		p.step(func(now timing.Time) { p.core.DropSlot(now, d) })
 	}
 }
 
@@ -242,7 +243,7 @@ func (r *slotReplica) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
 }
 
 // AwaitDurable implements multislot.Replica. The last batch usually takes longest, so one wait is enough.
-func (r *slotReplica) AwaitDurable(batches []multislot.Batch, deadline dynamo.Time) bool {
+func (r *slotReplica) AwaitDurable(batches []multislot.Batch, deadline timing.Time) bool {
 	for _, b := range slices.Backward(batches) {
 		if err := r.partitions[b.Partition].await(b.Number, deadline); err != nil {
 			return false

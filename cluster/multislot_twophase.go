@@ -6,30 +6,15 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/multislot"
 	"github.com/rondokv/rondo/cluster/operation/multislot/home"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/datatype/object"
 )
-
-// The limits of a Span.
-type (
-	// SpanLimits is span.Limits.
-	SpanLimits = span.Limits
-	// SpanLimitError is span.LimitError.
-	SpanLimitError = span.LimitError
-)
-
-// The values of SpanLimitError.Limit.
-const (
-	SpanKeys  = span.LimitKeys
-	SpanBytes = span.LimitBytes
-	SpanTime  = span.LimitTime
-)
-
-// ErrAlone says that the node has become standalone, so a Span has stored nothing. It can run as a Joint.
-var ErrAlone = span.ErrAlone
 
 // AnySlot is the slot that Options.Parse gets for the body of a call with MultiSlot.Portable. The result must set Needs.Spanning.
 const AnySlot object.Slot = object.SlotCount
@@ -37,7 +22,7 @@ const AnySlot object.Slot = object.SlotCount
 var errNotSpanning = errors.New("cluster: the operation cannot run over several slots")
 
 // newCoordinator returns the coordinator of two-phase commits. core has the options of the partitions.
-func newCoordinator(ctx context.Context, n *Node, core *dynamo.Options) *multislot.Coordinator {
+func newCoordinator(ctx context.Context, n *Node, core *local.Options) *multislot.Coordinator {
 	steps := &stepRunner{ctx: ctx, calls: n, workers: n.replica.Workers}
 	return multislot.NewCoordinator(ctx, multislot.Options{
 		Courier: n.courier, Steps: steps, Core: core, Ceiling: n.ceiling, Operations: &n.operations, Running: &n.done, Logger: n.log,
@@ -61,7 +46,7 @@ func (n *Node) parseSpanning(body []byte) (home.Op, error) {
 
 func (t partitionTable) endHomeBatch(partition int, b *dynamo.HomeBatch, replies [][]byte) {
 	p := &t[partition]
-	p.step(func(now dynamo.Time) { b.End(p.core, now, replies) })
+	p.step(func(now timing.Time) { b.End(p.core, now, replies) })
 }
 
 // stepRunner runs the operations of a multislot.Coordinator as calls of the node.
@@ -129,18 +114,18 @@ func (r *stepRunner) finish(steps []*span.Call, calls []*Call) {
 	}
 }
 
-// sendHome runs a dynamo.HomeOp to its end.
-func (r *stepRunner) sendHome(request *dynamo.Request, client Op) error {
-	op := request.Op.(*dynamo.HomeOp)
+// sendHome runs a request.HomeOp to its end.
+func (r *stepRunner) sendHome(req *request.Request, client request.Op) error {
+	op := req.Op.(*request.HomeOp)
 	op.Recovery = homeClientOp{HomeOp: op, client: client.Needs().Recovery}
-	return runRequest(r.calls, request)
+	return runRequest(r.calls, req)
 }
 
 // homeClientOp has a HomeOp recovered as a transaction.
 type homeClientOp struct {
-	*dynamo.HomeOp
-	dynamo.NoRepeat
-	client dynamo.Recoverable // may be nil
+	*request.HomeOp
+	request.NoRepeat
+	client request.Recoverable // may be nil
 }
 
 func (o homeClientOp) Abandoned() bool { return o.client != nil && o.client.Abandoned() }

@@ -9,7 +9,10 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/conflict"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
@@ -46,8 +49,8 @@ type Node struct {
 	id      object.NodeID
 	secret  object.Secret
 	clock   *hlc.Clock
-	timeout dynamo.Time // of an operation
-	parse   func(object.Slot, []byte) (dynamo.ForwardedOp, error)
+	timeout timing.Time // of an operation
+	parse   func(object.Slot, []byte) (request.ForwardedOp, error)
 	usage   func() Usage
 
 	// The parts that run operations:
@@ -122,7 +125,7 @@ func NewNode(o Options) (*Node, error) {
 	}
 	n := &Node{
 		store: o.Store, left: o.Store.Left(), links: o.Links, log: o.Logger, id: o.ID, secret: o.Secret,
-		timeout: dynamo.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
+		timeout: timing.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
 		partitions: make(partitionTable, o.Ring.Partitions()), writable: o.Writable, outbox: o.Outbox,
 	}
 	n.workspaces.copiedBytes = o.CopiedBytes
@@ -177,7 +180,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.ceiling = timekeeper.NewRaiser(v, n.log)
 	n.operations = operation.Node{
 		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},
-		BusyUntil: func() dynamo.Time { return n.busy.Until(n.id) },
+		BusyUntil: func() timing.Time { return n.busy.Until(n.id) },
 	}
 	n.commitWaiters = newCommitWaiters(len(n.partitions))
 	n.warmer = newWarmer(n, o)
@@ -258,10 +261,10 @@ func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	n.elements = elementcache.NewSized(int(o.Sizes.ElementBytes), int(o.Sizes.WindowBytes))
 	hints := untilDamage(o.Skim)
-	opts := dynamo.Options{
+	opts := local.Options{
 		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(hints, object.SpaceHint),
-		Limits: dynamo.Limits{HintWindow: dynamo.Time(o.HintWindow)}, Elements: n.elements,
-		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w dynamo.Work) { n.partitions[p].workedLocked(w) },
+		Limits: local.Limits{HintWindow: timing.Time(o.HintWindow)}, Elements: n.elements,
+		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w timing.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
 		AuditChanged: n.repairer.Auditor().Changed,
 	}
@@ -282,7 +285,7 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	}
 	if o.Lifetime != nil {
 		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
-		opts.Limits.CacheGrace = dynamo.Time(o.CacheGrace)
+		opts.Limits.CacheGrace = timing.Time(o.CacheGrace)
 	}
 	if n.Tiered() {
 		opts.IsCold = func(key []byte) bool { return n.warmer.IsCold(key, &n.done) }
@@ -307,7 +310,7 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 }
 
 // Time returns the present time, in the clock of the Deadlines of calls.
-func (n *Node) Time() dynamo.Time { return n.view.Time() }
+func (n *Node) Time() timing.Time { return n.view.Time() }
 
 // drainLook is how often Drain looks.
 const drainLook = 2 * time.Millisecond
@@ -341,7 +344,7 @@ func (n *Node) StoodStill() bool { return n.ticker.Standstill.Recent(n.Time()) }
 // runTicks gives the parts of the node their ticks until ctx ends.
 func (n *Node) runTicks(ctx context.Context) {
 	var batches []stored
-	n.ticker.Run(ctx, func(now dynamo.Time) {
+	n.ticker.Run(ctx, func(now timing.Time) {
 		n.busy.Tick(now)
 		n.inbox.tick(now)
 		if n.lateness != nil {

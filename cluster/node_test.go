@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/keyspace/expiry"
@@ -39,8 +39,8 @@ func (o *op) Reads() object.ReadSet {
 	return rs
 }
 
-func (*op) Needs() Needs     { return Needs{} }
-func (*op) Outcome() Outcome { return Outcome{} }
+func (*op) Needs() request.Needs     { return request.Needs{} }
+func (*op) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	t, ok := v.Keys[0].Text()
@@ -50,7 +50,7 @@ func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
-var _ dynamo.Op = (*op)(nil)
+var _ request.Op = (*op)(nil)
 
 func slotOf(name string) object.Slot {
 	return object.Slot(len(name)*131+int(name[len(name)-1])) % object.SlotCount
@@ -92,7 +92,7 @@ func benchSlots() int { return testseed.Size(16, 128) }
 
 func (b *bench) call(name string, write bool, do func(*object.Mutation, *object.Input)) (*Call, *op) {
 	o := &op{ref: object.KeyRef{Name: []byte(name)}, do: do}
-	return &Call{Request: dynamo.Request{Op: o, Slot: slotOf(name), Write: write}}, o
+	return &Call{Request: request.Request{Op: o, Slot: slotOf(name), Write: write}}, o
 }
 
 func (b *bench) run(c *Call) {
@@ -352,7 +352,7 @@ func TestDrainWaitsForOperations(t *testing.T) {
 		if err := n.Drain(t.Context()); err != nil {
 			t.Errorf("at rest: %v", err)
 		}
-		call := &Call{Request: dynamo.Request{Op: &textOp{verb: "INCR", key: "k"}, Write: true, WriteLevel: Level{Level: quorum.Quorum}}}
+		call := &Call{Request: request.Request{Op: &textOp{verb: "INCR", key: "k"}, Write: true, WriteLevel: quorum.Choice{Level: quorum.Quorum}}}
 		n.Start(call)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()

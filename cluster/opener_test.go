@@ -80,7 +80,7 @@ func testClosedPartitionsAreLeftToOtherReplicas(t *testing.T) {
 	if open := openPartitionsOf(n); open > 0 {
 		t.Fatalf("%d partitions are open without their flushes", open)
 	}
-	if err := n.Flush(keyspace.All, 0, Level{Level: quorum.Quorum}); err != nil {
+	if err := n.Flush(keyspace.All, 0, quorum.Choice{Level: quorum.Quorum}); err != nil {
 		t.Fatal(err)
 	}
 	count = 0

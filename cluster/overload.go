@@ -4,8 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/operation"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -26,7 +27,7 @@ func (n *Node) Overload() Overload {
 func (n *Node) WriteStallAt(slot object.Slot) bool { return n.busy.StallAt(slot) }
 
 // Remote reports whether an operation at a level may have to wait for another datacenter, or for a sick or late replica. It does not block.
-func (n *Node) Remote(slot object.Slot, level Level) bool {
+func (n *Node) Remote(slot object.Slot, level quorum.Choice) bool {
 	return n.overload.Remote(slot, level.Level)
 }
 
@@ -55,7 +56,7 @@ func (n *Node) awaitQueues(calls []*Call) {
 	}
 }
 
-func (calls refusedCalls) KeepWaiting(waited dynamo.Time) error {
+func (calls refusedCalls) KeepWaiting(waited timing.Time) error {
 	return calls[0].Patience.KeepWaiting(time.Duration(waited))
 }
 

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view"
@@ -56,11 +57,11 @@ func (n narrow) TakesLong(to object.NodeID, _ int, _ time.Duration) bool { retur
 
 // sized is an operation of which only the size matters.
 type sized struct {
-	dynamo.Op
+	request.Op
 	bytes int
 }
 
-func (s sized) Needs() Needs { return Needs{Bytes: s.bytes} }
+func (s sized) Needs() request.Needs { return request.Needs{Bytes: s.bytes} }
 
 // An operation is refused if its bytes cannot reach enough nodes in time.
 func TestTooLongOperations(t *testing.T) {
@@ -92,7 +93,7 @@ func TestTooLongOperations(t *testing.T) {
 		v := view.New(view.Options{ID: c.self, Alive: func(object.NodeID) bool { return true }})
 		v.Switch(r)
 		n := &Node{overload: overload.New(v, links)}
-		call := &Call{Request: dynamo.Request{Op: sized{bytes: c.bytes}, Write: c.write}}
+		call := &Call{Request: request.Request{Op: sized{bytes: c.bytes}, Write: c.write}}
 		n.operations.Ring = v.Ring
 		call.machine.Init(&call.Request, nil, &n.operations, 1)
 		if got := n.overload.TooLong(&call.Request, 1); got != c.want || (n.Overload().Crowded > 0) != c.want {
@@ -146,14 +147,14 @@ func TestFullQueues(t *testing.T) {
 		full     time.Duration
 		refusals int
 		patience Patience
-		deadline dynamo.Time
+		deadline timing.Time
 		replies  string
 		want     error
 	}{
-		"no patience":           {full: time.Second, want: ErrOverloaded},
+		"no patience":           {full: time.Second, want: request.ErrOverloaded},
 		"longer than a timeout": {full: time.Second, patience: waitUpTo(time.Minute), replies: "12"},
 		"the caller gives up":   {full: time.Second, patience: waitUpTo(time.Second / 2), want: errBroken},
-		"the caller's deadline": {full: time.Second, patience: waitUpTo(time.Minute), deadline: dynamo.MaxBusyWait, want: ErrOverloaded},
+		"the caller's deadline": {full: time.Second, patience: waitUpTo(time.Minute), deadline: timing.MaxBusyWait, want: request.ErrOverloaded},
 		"a peer's queue":        {refusals: 3, patience: waitUpTo(time.Minute), replies: "54"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -7,7 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/maintain"
 	"github.com/rondokv/rondo/cluster/operation"
@@ -42,7 +45,7 @@ type partition struct {
 
 	open     atomic.Bool             // the core has read its stored state. It is set under mu, and stays set
 	ticking  atomic.Bool             // a separate goroutine is giving the core its tick
-	timer    atomic.Int64            // when the core needs a tick, a dynamo.Time; 0: never
+	timer    atomic.Int64            // when the core needs a tick, a timing.Time; 0: never
 	backlog  atomic.Pointer[backlog] // nil unless a step was detached from its link
 	settling atomic.Bool             // a separate goroutine waits for the mutex, to handle durable batches
 
@@ -70,7 +73,7 @@ type stored struct {
 }
 
 // begin steps the core with a call. On a ring of one the call is Finished then.
-func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) {
+func (p *partition) begin(c *Call, now timing.Time, present object.HLC) {
 	waited := p.lock()
 	defer p.unlock()
 	if c.Earlier != nil && p.node.queues.AnyTurn() && p.yieldLocked(c) {
@@ -79,7 +82,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) {
 	if waited && p.node.busy.Self() { // the wait for a large step does not count
 		at := readClocks(p.node.view)
 		p.node.ticker.Standstill.Check(at.now)
-		c.Postpone(at.now-now, dynamo.ForWork)
+		c.Postpone(at.now-now, request.ForWork)
 		now, present = at.now, at.present
 	}
 	c.part, c.several = p, !p.alone
@@ -103,7 +106,7 @@ func (p *partition) begin(c *Call, now dynamo.Time, present object.HLC) {
 	w := p.node.workspaces.get()
 	p.core.Borrow(w, r)
 	if c.several {
-		p.workedLocked(dynamo.ArgumentWork(r.Bytes))
+		p.workedLocked(timing.ArgumentWork(r.Bytes))
 	}
 	p.aside = c.Aside
 	p.core.Begin(now, r)
@@ -128,14 +131,14 @@ func (p *partition) borrowLocked() *dynamo.Workspace {
 	return w
 }
 
-func (p *partition) returnLocked(w *dynamo.Workspace, r *dynamo.Request) {
+func (p *partition) returnLocked(w *dynamo.Workspace, r *request.Request) {
 	p.leaveLocked()
 	p.core.Return(w, r)
 	p.node.workspaces.idle.Put(w)
 }
 
 // stepLocked runs a step of the core in a workspace, carries it out, and appends the batches that it stored.
-func (p *partition) stepLocked(now dynamo.Time, batches []stored, step func(now dynamo.Time)) []stored {
+func (p *partition) stepLocked(now timing.Time, batches []stored, step func(now timing.Time)) []stored {
 	p.present = p.node.clock.Physical()
 	defer p.returnLocked(p.borrowLocked(), nil)
 	step(now)
@@ -143,7 +146,7 @@ func (p *partition) stepLocked(now dynamo.Time, batches []stored, step func(now 
 }
 
 // step locks the partition for stepLocked, and hands the batches to the commit waiters.
-func (p *partition) step(do func(now dynamo.Time)) {
+func (p *partition) step(do func(now timing.Time)) {
 	p.mu.Lock()
 	batches := p.stepLocked(p.node.Time(), nil, do)
 	p.mu.Unlock()
@@ -152,7 +155,7 @@ func (p *partition) step(do func(now dynamo.Time)) {
 
 // hurry lets the core end operations whose deadline has passed. It reports whether the core has finished its copy of r, and gives r
 // the time that the core has granted.
-func (p *partition) hurry(r *dynamo.Request, e *coreRequest) (finished bool) {
+func (p *partition) hurry(r *request.Request, e *coreRequest) (finished bool) {
 	p.mu.Lock()
 	var batches []stored
 	now := p.node.Time()
@@ -168,12 +171,12 @@ func (p *partition) hurry(r *dynamo.Request, e *coreRequest) (finished bool) {
 // late returns the error of an operation that this node could not make durable by the deadline.
 func (p *partition) late() error {
 	replicas := len(p.node.Ring().PreferenceList(ring.Partition(p.number)))
-	return &dynamo.TimeoutError{Acks: quorum.Count{Need: 1, Of: replicas}}
+	return &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: replicas}}
 }
 
 // readyLocked carries out the core's step, and appends the batches that it stored. The caller waits for their durability, without
 // the mutex.
-func (p *partition) readyLocked(now dynamo.Time, batches []stored) []stored {
+func (p *partition) readyLocked(now timing.Time, batches []stored) []stored {
 	for {
 		r := p.core.Ready()
 		if len(r.Writes) > 0 {
@@ -250,7 +253,7 @@ func (p *partition) tellLocked(r *dynamo.Ready) {
 }
 
 // freeLocked tells the core which batches are durable, as long as it holds answers back.
-func (p *partition) freeLocked(now dynamo.Time, batches []stored) []stored {
+func (p *partition) freeLocked(now timing.Time, batches []stored) []stored {
 	if !p.core.Holds() {
 		return batches
 	}
@@ -293,7 +296,7 @@ func (p *partition) setTimerLocked() {
 
 // timerDue gives the core its tick, and appends the batches that it stores. It waits neither for the mutex nor for a script, because the
 // ticker sends the notices that make other nodes wait for that script.
-func (p *partition) timerDue(now dynamo.Time, batches []stored) []stored {
+func (p *partition) timerDue(now timing.Time, batches []stored) []stored {
 	if p.mu.TryLock() {
 		defer p.mu.Unlock()
 		if !p.core.MayRunScript() {
@@ -392,7 +395,7 @@ func (p *partition) fail() {
 const noDeadline = 0
 
 // await waits until batch seq is durable. It returns an error when a commit has failed or the deadline has passed.
-func (p *partition) await(seq uint64, deadline dynamo.Time) error {
+func (p *partition) await(seq uint64, deadline timing.Time) error {
 	if p.durable.Load() >= seq {
 		return nil
 	}
@@ -503,14 +506,14 @@ func (d *fastDriver) Store(r *dynamo.Ready) error {
 }
 
 // Send implements dynamo.FastDriver.
-func (d *fastDriver) Send(e dynamo.Envelope) bool {
+func (d *fastDriver) Send(e local.Envelope) bool {
 	n := d.part.node
 	n.receipts.trail.Sent(e.To, e.Message)
 	return n.links.Send(e.To, e.Message)
 }
 
 // Done implements dynamo.FastDriver.
-func (*fastDriver) Done(r *dynamo.Request) { r.Owner.(*coreRequest).wake() }
+func (*fastDriver) Done(r *request.Request) { r.Owner.(*coreRequest).wake() }
 
 // announceLocked reports the changed keys and flushed databases of a stored batch to waiting clients and to background work.
 func (p *partition) announceLocked(changes []rows.Count, flushed object.DBSet) {

@@ -13,6 +13,7 @@ import (
 	"weak"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -113,7 +114,7 @@ func TestOneSequenceOfBatches(t *testing.T) {
 		store.held = true
 		var flushed, read atomic.Bool
 		go func() {
-			if err := b.node.Flush(keyspace.All, -1, Level{}); err != nil { // batch 4
+			if err := b.node.Flush(keyspace.All, -1, quorum.Choice{}); err != nil { // batch 4
 				t.Error(err)
 			}
 			flushed.Store(true)
@@ -213,7 +214,7 @@ func testRowAheadOfTheClock(t *testing.T) {
 		c, o := b.call("a", true, setX)
 		b.node.Start(c)
 		b.node.Finish([]*Call{c})
-		if refused := ahead > time.Minute; refused != errors.Is(c.Err, dynamo.ErrClockCeiling) || !refused && (c.Err != nil || o.now.HLC <= at) {
+		if refused := ahead > time.Minute; refused != errors.Is(c.Err, request.ErrClockCeiling) || !refused && (c.Err != nil || o.now.HLC <= at) {
 			t.Errorf("%v ahead: stamped %v, %v", ahead, o.now, c.Err)
 		}
 		b.node.Close()
@@ -233,7 +234,7 @@ func testFlushKeepsWhatItCannotRead(t *testing.T) {
 	defer b.node.Close()
 	b.counted()
 	for _, db := range []int{0, -1} {
-		if err := b.node.Flush(keyspace.All, db, Level{}); err != nil {
+		if err := b.node.Flush(keyspace.All, db, quorum.Choice{}); err != nil {
 			t.Fatal(err)
 		}
 		if row, _ := store.Get(nil, key); bytes.Equal(row, []byte("garbage")) != (db == 0) {
@@ -300,8 +301,8 @@ func TestBlindWriteThatTheStoreRefuses(t *testing.T) {
 		defer n.Close()
 		refused := 0
 		for slot := object.Slot(0); slot < object.SlotCount; slot += 512 {
-			call := &Call{Request: dynamo.Request{
-				Op: &textOp{verb: "SET", key: "k", value: "v"}, Slot: slot, Write: true, WriteLevel: Level{Level: quorum.All},
+			call := &Call{Request: request.Request{
+				Op: &textOp{verb: "SET", key: "k", value: "v"}, Slot: slot, Write: true, WriteLevel: quorum.Choice{Level: quorum.All},
 			}}
 			n.Start(call)
 			finished := call.Finished
@@ -325,8 +326,8 @@ func (o setFieldsOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte("k")}}, Elements: o}
 }
 
-func (setFieldsOp) Needs() Needs     { return Needs{} }
-func (setFieldsOp) Outcome() Outcome { return Outcome{} }
+func (setFieldsOp) Needs() request.Needs     { return request.Needs{} }
+func (setFieldsOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o setFieldsOp) Eval(_ *object.Input, _ *object.View, m *object.Mutation) {
 	m.Changes = make([]object.Change, 0, len(o))
@@ -344,8 +345,8 @@ func testGarbageOfLargeTransaction(t *testing.T) {
 	for i := range op {
 		op[i].Sub = object.Field(fmt.Appendf(nil, "%06d", i))
 	}
-	n, all := c.nodes[c.nodes[0].view.Primary(slotOf("k"))-1], Level{Level: quorum.All}
-	call := &Call{Request: dynamo.Request{Op: op, Slot: slotOf("k"), Write: true, Atomic: true, ReadLevel: all, WriteLevel: all}}
+	n, all := c.nodes[c.nodes[0].view.Primary(slotOf("k"))-1], quorum.Choice{Level: quorum.All}
+	call := &Call{Request: request.Request{Op: op, Slot: slotOf("k"), Write: true, Atomic: true, ReadLevel: all, WriteLevel: all}}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	n.Start(call)

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/operation"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -19,7 +21,7 @@ func (n *Node) Receive(from object.NodeID, ms []wire.Message) { n.inbox.Receive(
 // instant is a reading of the clocks that several steps share.
 type instant struct {
 	present object.HLC
-	now     dynamo.Time
+	now     timing.Time
 }
 
 func readClocks(v *view.View) instant { return instant{v.Clock.Physical(), v.Time()} }
@@ -44,9 +46,9 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 	p.core.PrefetchFields()
 	defer p.returnLocked(p.borrowLocked(), nil)
 	if f, ok := m.(*wire.Forward); ok {
-		p.workedLocked(dynamo.ArgumentWork(len(f.Body)))
+		p.workedLocked(timing.ArgumentWork(len(f.Body)))
 	} else {
-		p.workedLocked(dynamo.WorkOf(m))
+		p.workedLocked(timing.WorkOf(m))
 	}
 	p.core.Receive(at.now, from, m)
 	return p.readyLocked(at.now, batches)
@@ -98,7 +100,7 @@ func refuseUnable(v *view.View, links Links, from object.NodeID, m wire.Message)
 
 // sendLocked sends a message of the core. If a question for the permission to write cannot be sent, the core is told not to wait
 // for the answer.
-func (p *partition) sendLocked(e dynamo.Envelope) {
+func (p *partition) sendLocked(e local.Envelope) {
 	p.node.receipts.trail.Sent(e.To, e.Message)
 	sent := p.node.links.Send(e.To, e.Message)
 	if m, ok := e.Message.(*wire.Forward); ok && !sent {
@@ -119,7 +121,7 @@ func (n *Node) PeerDown(id object.NodeID) {
 	}
 	n.partitions.everyLocked(func(p *partition) {
 		if p.core.WaitsForPeers() {
-			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now dynamo.Time) { p.core.Unreachable(now, id) }))
+			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now timing.Time) { p.core.Unreachable(now, id) }))
 		}
 	})
 	n.partitions.eachLocked(func(p *partition) { p.core.NodeDown(id) }) // its replicas may be behind from now on
@@ -148,7 +150,7 @@ func (n *Node) Doubted(id object.NodeID) bool { return n.view.Doubted(id) }
 // event handles an event of a core.
 func (n *Node) event(p *partition, e *dynamo.Event) {
 	switch e.Kind {
-	case dynamo.EventDrift:
+	case local.EventDrift:
 		var drift *hlc.DriftError
 		if !errors.As(e.Err, &drift) || !n.clock.HasTime() {
 			break // the cause is this node's ceiling or its start; the peer will send the reading again
@@ -157,26 +159,26 @@ func (n *Node) event(p *partition, e *dynamo.Event) {
 		if n.drifts.note(e.Peer, drift.Ahead, n.Time()) {
 			n.log.Warn("a peer's clock is refused", "peer", fmt.Sprintf("%016x", uint64(e.Peer)), "error", e.Err)
 		}
-	case dynamo.EventCorrupt:
+	case local.EventCorrupt:
 		n.log.Error("a row cannot be merged or read", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer, "error", e.Err)
-	case dynamo.EventLostRow:
+	case local.EventLostRow:
 		n.log.Error("the audit has restored a key that this node had lost", "key", string(e.Ref.Name), "db", e.Ref.DB, "peer", e.Peer,
 			"next", "check this node's disk and memory")
-	case dynamo.EventHome:
+	case local.EventHome:
 		n.coordinator.StartBatch(p.number, e.Batch)
-	case dynamo.EventDoubt:
+	case local.EventDoubt:
 		n.coordinator.Resolve(e.Entry)
-	case dynamo.EventConflict:
+	case local.EventConflict:
 		n.conflicts.Discarded(e.Ref, e.Loss)
 	}
 }
 
 // Stats are the figures of all partitions of a node.
 type Stats struct {
-	dynamo.Stats               // their sum
-	OldestEntry  time.Duration // the age of the oldest unfinished transaction in any register; 0 if there is none
-	Spans        uint64        // transactions over several slots that this node has coordinated; a batch counts once
-	SpanRetries  uint64        // how often they began again
+	local.Stats               // their sum
+	OldestEntry time.Duration // the age of the oldest unfinished transaction in any register; 0 if there is none
+	Spans       uint64        // transactions over several slots that this node has coordinated; a batch counts once
+	SpanRetries uint64        // how often they began again
 }
 
 // Stats returns the figures of all partitions. While a partition stays locked for half a second or more, it returns earlier figures.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -49,7 +49,7 @@ func (c *testCluster) newNode(i int, changes ...func(*Options)) *Node {
 	o := Options{
 		Store: c.stores[i], ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 		SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: c.Ring, Links: c.Links(i), Alive: c.Links(i).Linked,
-		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil },
+		Parse: func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil },
 	}
 	for _, change := range changes {
 		change(&o)
@@ -76,8 +76,8 @@ func (o *textOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte(o.key)}}, Blind: o.verb == "SET"}
 }
 
-func (o *textOp) Needs() Needs   { return Needs{Forward: o} }
-func (*textOp) Outcome() Outcome { return Outcome{} }
+func (o *textOp) Needs() request.Needs   { return request.Needs{Forward: o} }
+func (*textOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *textOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	text, _ := v.Keys[0].Text()
@@ -104,7 +104,7 @@ func (o *textOp) TakeReply(b []byte)            { o.reply = string(b) }
 
 func (c *testCluster) run(node int, text string, level quorum.Level) (string, error) {
 	o := parseTextOp(text)
-	call := &Call{Request: dynamo.Request{Op: o, Slot: slotOf(o.key), Write: o.verb != "GET", ReadLevel: Level{Level: level}, WriteLevel: Level{Level: level}}}
+	call := &Call{Request: request.Request{Op: o, Slot: slotOf(o.key), Write: o.verb != "GET", ReadLevel: quorum.Choice{Level: level}, WriteLevel: quorum.Choice{Level: level}}}
 	c.nodes[node].Start(call)
 	c.nodes[node].Finish([]*Call{call})
 	return o.reply, call.Err
@@ -151,7 +151,7 @@ func testRingOfSeveral(t *testing.T) {
 			}
 		}
 	}
-	if err := c.nodes[3].Flush(keyspace.All, 0, Level{Level: quorum.All}); err != nil {
+	if err := c.nodes[3].Flush(keyspace.All, 0, quorum.Choice{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	c.must(1, "GET key3", quorum.Quorum, "")
@@ -162,7 +162,7 @@ func testRingOfSeveral(t *testing.T) {
 	if size, err := c.nodes[2].Keyspace().Size(keyspace.All, 0); size != 1 || err != nil {
 		t.Errorf("after a flush and a SET: %d keys, %v", size, err)
 	}
-	if err := c.nodes[3].Flush(keyspace.All, -1, Level{Level: quorum.All}); err != nil {
+	if err := c.nodes[3].Flush(keyspace.All, -1, quorum.Choice{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	if name, ok, err := c.nodes[0].Keyspace().RandomKey(keyspace.All, 0); ok || err != nil {
@@ -209,7 +209,7 @@ func testNodeDiesAndReturns(t *testing.T) {
 	for k := range 50 {
 		c.must(k%2, fmt.Sprintf("SET key%d x", k), quorum.Quorum, "OK")
 	}
-	var unavailable *UnavailableError
+	var unavailable *quorum.UnavailableError
 	if _, err := c.run(0, "SET k 2", quorum.All); !errors.As(err, &unavailable) {
 		t.Errorf("ALL with a node down: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/waitlist"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -80,7 +81,7 @@ const heardWithin = time.Second
 func (n *Node) Heard() bool {
 	heard := !n.view.Sick(n.id)
 	n.asks.AskEach(n.view.ReachableOthers(n.view.Peers()), ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
-		var remote *RemoteError
+		var remote *request.RemoteError
 		if errors.As(err, &remote) {
 			return // it does not know the question
 		}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/readahead"
@@ -10,13 +11,10 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Disk lets a node wait for the disk before it locks a partition. engine.Warmer implements it.
-type Disk = readahead.Disk
-
 func newWarmer(n *Node, o *Options) *readahead.Warmer {
 	w := readahead.New(o.Disk, n.secret)
 	if o.TierOutage != nil {
-		w.UseTier(n.store, func(m wire.Message, op dynamo.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
+		w.UseTier(n.store, func(m wire.Message, op request.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
 		w.PackedHead = o.PackedHead
 	} else {
 		w.StringHeads = o.StringHead != nil
@@ -91,8 +89,8 @@ const (
 type tierWait struct {
 	node    *Node
 	reader  readahead.Reader
-	earlier *[]*Call        // see Call.Earlier
-	running *dynamo.Request // nil during a rehearsal
+	earlier *[]*Call         // see Call.Earlier
+	running *request.Request // nil during a rehearsal
 	runs    int
 }
 
@@ -200,7 +198,7 @@ func (t *tierWait) rehearseCall(c *Call) {
 }
 
 // rehearseMessage is a readahead.Rehearse. op is a copy too, since the core parses the message again.
-func (t *tierWait) rehearseMessage(m wire.Message, op dynamo.Op) {
+func (t *tierWait) rehearseMessage(m wire.Message, op request.Op) {
 	switch m := m.(type) {
 	case *wire.Read:
 		t.rehearsalIn(m.Slot).LoadAsked(m)

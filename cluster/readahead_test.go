@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -60,7 +60,7 @@ func coldNode(t *testing.T, members int) (*Node, *coldStore, sentMessages) {
 	n, err := NewNode(Options{
 		Store: store, Disk: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent,
 		Alive: func(object.NodeID) bool { return true },
-		Parse: func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil },
+		Parse: func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil },
 	})
 	if err != nil {
 		t.Fatal(err)

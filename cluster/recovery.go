@@ -7,20 +7,15 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
-
-// Receipt says that a primary has stored a write, and what it replied.
-type Receipt = receipt.Receipt
-
-// Transient reports whether an operation has failed without storing anything, although enough replicas seem to be reachable.
-func Transient(err error) bool { return recovery.Transient(err) }
 
 // retryCalls recovers the failed calls of one Finish. A recovery mostly waits, and receipts are kept only for seconds. So the slots are
 // recovered side by side, as their calls have run. The calls of one slot keep their order.
@@ -77,11 +72,11 @@ func (p recoveryPeers) Observe(clock object.HLC) error {
 	return err
 }
 
-func (p recoveryPeers) Ask(node object.NodeID, question []byte, timeout dynamo.Time) ([]byte, error) {
+func (p recoveryPeers) Ask(node object.NodeID, question []byte, timeout timing.Time) ([]byte, error) {
 	return p.node.receipts.ask(node, question, time.Duration(timeout))
 }
 
-func (p recoveryPeers) Run(r dynamo.Request) error { return runRequest(p.node, &r) }
+func (p recoveryPeers) Run(r request.Request) error { return runRequest(p.node, &r) }
 
 // receipts keeps this node's receipts and its trail, and carries the questions for receipts between nodes.
 type receipts struct {
@@ -92,7 +87,7 @@ type receipts struct {
 	trail *trail.Trail
 }
 
-func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout Time, sizes Sizes) receipts {
+func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout timing.Time, sizes Sizes) receipts {
 	now := clock.Read()
 	return receipts{
 		self: self, clock: clock, asks: asks, trail: trail.New(now),

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -68,7 +68,7 @@ func (r *rowNotifier) receive(from object.NodeID, _ wire.Header, body []byte) {
 }
 
 // notify reports rows that were stored in one batch, because of these operations.
-func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {
+func (r *rowNotifier) notify(writes []object.Write, ops []request.Storer) {
 	w := r.current.Load()
 	if w == nil || !(*w).Watches() {
 		return
@@ -104,7 +104,7 @@ func (r *rowNotifier) notify(writes []object.Write, ops []dynamo.Storer) {
 }
 
 // notifySoleWriters reports the keys that only one operation has changed, and returns the remaining keys.
-func notifySoleWriters(watch RowWatch, keys [][]byte, ops []dynamo.Storer) [][]byte {
+func notifySoleWriters(watch RowWatch, keys [][]byte, ops []request.Storer) [][]byte {
 	reported := map[string]bool{}
 	for _, op := range ops {
 		author, sole := op.Author()

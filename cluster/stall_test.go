@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/route"
@@ -45,8 +47,8 @@ func silentWithoutTime(t *testing.T, store Store, replicas int, timeout time.Dur
 func raised(object.HLC) error { return nil }
 
 func textCall(verb string, slot object.Slot, level quorum.Level) *Call {
-	l := Level{Level: level}
-	return &Call{Request: dynamo.Request{
+	l := quorum.Choice{Level: level}
+	return &Call{Request: request.Request{
 		Op: &textOp{verb: verb, key: "k", value: "v"}, Slot: slot, Write: verb != "GET", ReadLevel: l, WriteLevel: l,
 	}}
 }
@@ -67,7 +69,7 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 					c, began := textCall(verb, slot, quorum.One), time.Now()
 					n.Start(c)
 					n.Finish([]*Call{c})
-					var timeout *TimeoutError
+					var timeout *request.TimeoutError
 					took, late := time.Since(began), errors.As(c.Err, &timeout)
 					if took > DefaultTimeout || !late && (c.Err != nil || verb != "GET") {
 						t.Errorf("%d replicas: slot %d: %s: %v after %v", replicas, slot, verb, c.Err, took)
@@ -105,11 +107,11 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 // clientRead makes a read recoverable.
 type clientRead struct {
 	*textOp
-	dynamo.NoRepeat
+	request.NoRepeat
 }
 
-func (clientRead) Abandoned() bool { return false }
-func (r clientRead) Needs() Needs  { return Needs{Forward: r, Recovery: r} }
+func (clientRead) Abandoned() bool        { return false }
+func (r clientRead) Needs() request.Needs { return request.Needs{Forward: r, Recovery: r} }
 
 // A read has seen a write that does not become durable. Another replica answers it.
 func TestReadLeavesADiskThatHangs(t *testing.T) {
@@ -125,7 +127,7 @@ func TestReadLeavesADiskThatHangs(t *testing.T) {
 			n.Start(c)
 			n.Finish([]*Call{c})
 		}
-		if write.Err == nil || Transient(write.Err) || read.Err != nil || op.reply != "1" {
+		if write.Err == nil || recovery.Transient(write.Err) || read.Err != nil || op.reply != "1" {
 			t.Errorf("the write has got %v, and the read %q, %v", write.Err, op.reply, read.Err)
 		}
 	})
@@ -141,7 +143,7 @@ func TestDeadlineWhileTheCeilingHangs(t *testing.T) {
 			c, began := textCall("SET", 0, quorum.One), time.Now()
 			n.Start(c)
 			n.Finish([]*Call{c})
-			if took := time.Since(began); !errors.Is(c.Err, ErrClockCeiling) || took > DefaultTimeout {
+			if took := time.Since(began); !errors.Is(c.Err, request.ErrClockCeiling) || took > DefaultTimeout {
 				t.Fatalf("%v after %v", c.Err, took)
 			}
 		}
@@ -181,7 +183,7 @@ func TestTicksPassABusyPartition(t *testing.T) {
 	}
 	busy := calls[0].part
 	busy.mu.Lock()
-	const grace = 60_000 * dynamo.Millisecond
+	const grace = 60_000 * timing.Millisecond
 	awaitCores(calls[1:], -grace, n.Time)
 	for _, c := range calls[1:] {
 		if c.inCore() {
@@ -227,7 +229,7 @@ func TestAnswerHeldBackForTheDisk(t *testing.T) {
 		held := c.coreRequest
 		c.coreRequest = new(coreRequest) // without the core's wake the call gets no answer
 		n.Finish([]*Call{c})
-		var timeout *TimeoutError
+		var timeout *request.TimeoutError
 		if took := time.Since(began); !errors.As(c.Err, &timeout) || took > DefaultTimeout {
 			t.Fatalf("%v after %v", c.Err, took)
 		}
@@ -253,7 +255,7 @@ func saveAuditRecords(n *Node) {
 	for i := range n.partitions {
 		node.Lock(i, func(p maintain.Partition) {
 			if p.Core().Audit.Status().Unsaved {
-				p.Step(func(dynamo.Time) { p.Core().Audit.Save() })
+				p.Step(func(timing.Time) { p.Core().Audit.Save() })
 			}
 		})
 	}
@@ -263,7 +265,7 @@ func saveAuditRecords(n *Node) {
 func TestCeilingPassesWhileAMessageWaits(t *testing.T) {
 	t.Parallel()
 	n, sent := amongSilentInRealTime(t, newHeldStore(), func(o *Options) {
-		o.Parse = func(_ object.Slot, body []byte) (dynamo.ForwardedOp, error) { return parseTextOp(string(body)), nil }
+		o.Parse = func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil }
 	})
 	all := uint8(quorum.All)
 	m := &wire.Forward{Header: n.view.Header(1), ReadLevel: all, WriteLevel: all, Body: parseTextOp("GET k").AppendBody(nil)}

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"sort"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -24,7 +24,7 @@ func (t partitionTable) slots() int { return object.SlotCount / len(t) }
 func (t partitionTable) firstSlot(i int) object.Slot { return object.Slot(i * t.slots()) }
 
 // dueAt returns when partition i needs a tick; 0 for never.
-func (t partitionTable) dueAt(i int) dynamo.Time { return dynamo.Time(t[i].timer.Load()) }
+func (t partitionTable) dueAt(i int) timing.Time { return timing.Time(t[i].timer.Load()) }
 
 // span returns the span of keys of partition i.
 func (t partitionTable) span(i int) object.Span {

@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/writebuffer"
 	"github.com/rondokv/rondo/test/enginetest"
@@ -416,7 +417,7 @@ func TestMissingLogInTheMiddle(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, rowsDir, name)); err != nil {
 		t.Fatal(err)
 	}
-	var corrupt *CorruptError
+	var corrupt *damage.CorruptError
 	if _, err := Open(dir, small(Options{})); !errors.As(err, &corrupt) || filepath.Base(corrupt.File) != name {
 		t.Fatalf("without %s: %v", name, err)
 	}

@@ -204,7 +204,7 @@ type CopyReader struct {
 
 // OpenCopy opens the copy in RowsPath(dir). Like Open, it cuts an incomplete record off the last log.
 func OpenCopy(fs vfs.FS, dir string) (*CopyReader, error) {
-	in := damage.Inspector{FS: fs, Dir: dir, Rows: RowsPath(dir), PebbleOptions: copyOptions, Recovery: new(Recovery)}
+	in := damage.Inspector{FS: fs, Dir: dir, Rows: RowsPath(dir), PebbleOptions: copyOptions, Recovery: new(damage.Recovery)}
 	logs, err := layout.ListLogs(fs, in.Rows)
 	if err != nil {
 		return nil, err

@@ -41,12 +41,3 @@ var (
 	// ErrClosed reports use of a closed store.
 	ErrClosed = writebuffer.ErrClosed
 )
-
-// NewerFormatError reports a directory that a newer version of Rondo has written. It has the Path, and the Found and the Known format.
-type NewerFormatError = damage.NewerFormatError
-
-// QuarantinedError has the Key of a row that cannot be read, and the cause Err. Key is empty if only a damaged block is known.
-type QuarantinedError = damage.QuarantinedError
-
-// CorruptError has the File of the store that is damaged, the Offset in it or -1, and the cause Err.
-type CorruptError = damage.CorruptError

@@ -20,6 +20,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/test/enginetest"
 	"github.com/rondokv/rondo/test/testseed"
 )
@@ -312,7 +313,7 @@ func TestFlippedTable(t *testing.T) {
 	bad := 0
 	for i := 0; i < rows; i += step {
 		row, err := s.Get(nil, enginetest.Key(i))
-		var q *QuarantinedError
+		var q *damage.QuarantinedError
 		switch {
 		case errors.As(err, &q):
 			bad++
@@ -346,7 +347,7 @@ func TestBadRow(t *testing.T) {
 	s.cache.Clear()
 	s.points.Refresh() // the row has bypassed the write buffer
 	_, err := s.Get(nil, enginetest.Key(1))
-	var q *QuarantinedError
+	var q *damage.QuarantinedError
 	if !errors.As(err, &q) || string(q.Key) != string(enginetest.Key(1)) || !errors.Is(err, object.ErrCorrupt) {
 		t.Fatalf("get of a bad row: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/upgrade"
@@ -148,7 +149,7 @@ func (f *identityFile) load(name string) error {
 		blank = blank && len(bytes.TrimLeft(b, "\x00")) == 0
 		id, newer, err := parseIdentity(b)
 		if newer != 0 {
-			return &NewerFormatError{Path: name, Found: newer, Known: upgrade.Latest}
+			return &damage.NewerFormatError{Path: name, Found: newer, Known: upgrade.Latest}
 		}
 		if err != nil {
 			continue
@@ -159,10 +160,10 @@ func (f *identityFile) load(name string) error {
 		}
 	}
 	if blank {
-		return &CorruptError{File: name, Offset: -1, Err: errBlank}
+		return &damage.CorruptError{File: name, Offset: -1, Err: errBlank}
 	}
 	if good == 0 {
-		return &CorruptError{File: name, Offset: -1, Err: errors.New("no slot of the identity can be read")}
+		return &damage.CorruptError{File: name, Offset: -1, Err: errors.New("no slot of the identity can be read")}
 	}
 	f.damaged = good == 1
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/upgrade"
 )
 
@@ -56,7 +57,7 @@ func TestNewerFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Open(dir, small(Options{}))
-	var newer *NewerFormatError
+	var newer *damage.NewerFormatError
 	if !errors.As(err, &newer) || newer.Found != upgrade.Latest+1 || newer.Known != upgrade.Latest || !errors.Is(err, ErrNewerFormat) {
 		t.Fatalf("open of a newer format: %v", err)
 	}

@@ -193,7 +193,7 @@ func TestFlippedDeadLog(t *testing.T) {
 				t.Errorf("row %d is gone", i)
 			}
 		}
-		if r := left.Recovery(); r != (Recovery{}) {
+		if r := left.Recovery(); r != (damage.Recovery{}) {
 			t.Errorf("accept %v: %+v", accept, r)
 		}
 		if err := left.Close(); err != nil {
@@ -215,7 +215,7 @@ func TestRowsFormat(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(rows, "marker.format-version.000999.025"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var newer *NewerFormatError
+	var newer *damage.NewerFormatError
 	if _, err := Open(dir, small(Options{})); !errors.As(err, &newer) || newer.Found != 25 || newer.Known != 24 {
 		t.Fatalf("rows of a newer format: %v", err)
 	}
@@ -240,7 +240,7 @@ func TestStoredFormats(t *testing.T) {
 			if err := s.Scan([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, func(_, _ []byte) bool { n++; return true }); err != nil {
 				t.Fatal(err)
 			}
-			if r := s.Recovery(); n != c.rows || r != (Recovery{}) {
+			if r := s.Recovery(); n != c.rows || r != (damage.Recovery{}) {
 				t.Errorf("%s, %s: %d of %d rows, %+v", c.dir, way, n, c.rows, r)
 			}
 			if err := s.Close(); err != nil {

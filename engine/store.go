@@ -77,7 +77,7 @@ type Store struct {
 
 	start    identity // as read at Open, with the new incarnation
 	wasClean bool
-	recovery Recovery
+	recovery damage.Recovery
 
 	unmarked   atomic.Bool // something was written since the last high-water mark
 	syncMu     sync.Mutex  // one mark at a time

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
@@ -79,12 +79,12 @@ func keyspacesOf(cfg conf.Config) ([]server.KeyspaceRule, error) {
 func levelsOf(read, write string) (l consistency.Levels, err error) {
 	for _, of := range []struct {
 		text string
-		to   *cluster.Level
+		to   *quorum.Choice
 	}{{read, &l.Read}, {write, &l.Write}} {
 		if of.text == "" {
 			continue
 		}
-		if *of.to, err = cluster.ParseLevel([]byte(of.text)); err != nil {
+		if *of.to, err = quorum.Parse([]byte(of.text)); err != nil {
 			return l, err
 		}
 	}

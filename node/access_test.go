@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
@@ -27,14 +27,14 @@ func TestUsersAndRulesOfTheSettings(t *testing.T) {
 	users, err := usersOf(cfg.Config)
 	want := []acl.User{
 		{Name: "app", Passwords: [][sha256.Size]byte{sha256.Sum256([]byte("secret"))}, Rights: rights.All(),
-			Levels: consistency.Levels{Read: cluster.Level{Level: 1}, Write: cluster.Level{Level: 2, Sloppy: true}}},
+			Levels: consistency.Levels{Read: quorum.Choice{Level: 1}, Write: quorum.Choice{Level: 2, Sloppy: true}}},
 		{Name: "default", Off: true, NoPass: true, Rights: rights.All()},
 	}
 	if err != nil || !reflect.DeepEqual(users, want) {
 		t.Errorf("%v: %+v", err, users)
 	}
 	rules, err := keyspacesOf(cfg.Config)
-	if err != nil || !reflect.DeepEqual(rules, []server.KeyspaceRule{{Prefix: "session:", Levels: consistency.Levels{Read: cluster.Level{Level: 1}}}}) {
+	if err != nil || !reflect.DeepEqual(rules, []server.KeyspaceRule{{Prefix: "session:", Levels: consistency.Levels{Read: quorum.Choice{Level: 1}}}}) {
 		t.Errorf("%v: %+v", err, rules)
 	}
 }

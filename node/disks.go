@@ -25,7 +25,7 @@ const announceDiskEvery = 100 * time.Millisecond
 // peerDelayLasts is how long one ask.DelayDeletes holds. The peer repeats the question for as long as it needs the delay.
 const peerDelayLasts = 3 * announceDiskEvery
 
-// disks implements dynamo.Disks.
+// disks implements local.Disks.
 type disks struct {
 	engine.Disk
 	self   object.NodeID

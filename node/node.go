@@ -22,6 +22,8 @@ import (
 	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace/conflict"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/member"
@@ -32,6 +34,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/node/eraser"
 	"github.com/rondokv/rondo/server"
@@ -394,9 +397,9 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 				return 0, false
 			},
 		})
-		o.Parse = func(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
+		o.Parse = func(slot object.Slot, body []byte) (request.ForwardedOp, error) {
 			if n.serving.Load() == nil { // the links come first, but only the server publishes messages and events
-				return nil, cluster.ErrStarting
+				return nil, dynamo.ErrStarting
 			}
 			return parse(slot, body)
 		}
@@ -427,7 +430,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 }
 
 // logRecovery logs what an unclean stop has left behind.
-func logRecovery(log *slog.Logger, r engine.Recovery) {
+func logRecovery(log *slog.Logger, r damage.Recovery) {
 	switch {
 	case r.TruncatedLog, r.DamagedLog:
 		log.Error("writes are lost and accept-data-loss was given", "file", r.LogFile, "offset", r.LogOffset, "dropped_bytes", r.Dropped,

@@ -12,8 +12,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/datatype/object"
@@ -149,10 +150,10 @@ func logSyncer(store *engine.Store, cfg conf.Config) *server.LogSyncer {
 }
 
 func defaultLevels(cfg conf.Config) (l consistency.Levels, err error) {
-	if l.Read, err = cluster.ParseLevel([]byte(cfg.ReadLevel)); err != nil {
+	if l.Read, err = quorum.Parse([]byte(cfg.ReadLevel)); err != nil {
 		return l, fmt.Errorf("setting consistency.read: %w", err)
 	}
-	if l.Write, err = cluster.ParseLevel([]byte(cfg.WriteLevel)); err != nil {
+	if l.Write, err = quorum.Parse([]byte(cfg.WriteLevel)); err != nil {
 		return l, fmt.Errorf("setting consistency.write: %w", err)
 	}
 	return l, nil
@@ -194,7 +195,7 @@ const maxNamed = 5
 func (n *Node) storeError(err error) (resp.Error, bool) {
 	self := func(id object.NodeID) bool { return id == n.members.Self() }
 	switch {
-	case errors.Is(err, cluster.ErrDiskFull):
+	case errors.Is(err, request.ErrDiskFull):
 		return n.naming(resp.ErrDiskFull, n.disks.Full), true
 	case errors.Is(err, engine.ErrWriteTooLarge):
 		return n.naming(resp.ErrWriteTooLarge, self), true

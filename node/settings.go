@@ -8,9 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/stdx/detach"
@@ -210,7 +211,7 @@ func serverSettings(c conf.Config) server.Settings {
 		PlainTransactions: c.PlainTransactions,
 		MultiBySlot:       c.MultiBySlot,
 		PipelineOrder:     string(c.PipelineOrder),
-		Transactions:      server.TransactionLimits{Keys: c.TransactionKeys, Bytes: int(c.TransactionBytes), Time: cluster.Time(c.TransactionTime)},
+		Transactions:      span.Limits{Keys: c.TransactionKeys, Bytes: int(c.TransactionBytes), Time: timing.Time(c.TransactionTime)},
 		ProtectedMode:     c.ProtectedMode,
 		MaxClients:        c.MaxClients,
 		TrackingMaxKeys:   c.TrackingMaxKeys,

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/operation/turn"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -303,7 +305,7 @@ func (b *blocking) ends(t *executor.Step) bool {
 		return true
 	case err == nil:
 		return !t.Reply.IsNil()
-	case cluster.Transient(err):
+	case recovery.Transient(err):
 		return b.waiter == nil && t.Linear()
 	}
 	outcome := b.s.srv.executors.ResultOf(err, false).Outcome
@@ -371,7 +373,7 @@ type keySieve struct {
 	node   Node
 	keys   []object.KeyRef
 	slotOf func(object.KeyRef) object.Slot
-	level  cluster.Level
+	level  quorum.Choice
 }
 
 // newKeySieve returns false if the command must do without surveys.

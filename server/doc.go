@@ -32,7 +32,7 @@
 //   - In cluster mode, a command on one slot of which this node is no replica is answered with MOVED. Clients with an old map also get a
 //     MOVED now and then for keys that this node could serve (package redirect).
 //   - The node forwards all other operations that another node must run: in plain mode those on keys of which this node is no replica,
-//     and in both modes writes of keys whose primary is another node. The step encodes the operation (cluster.ForwardedOp), and
+//     and in both modes writes of keys whose primary is another node. The step encodes the operation (request.ForwardedOp), and
 //     ForwardedParser decodes it at the other node.
 //
 // # One row for each command

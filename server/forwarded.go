@@ -1,7 +1,7 @@
 package server
 
 import (
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -34,7 +34,7 @@ type ForwardedOptions struct {
 
 // ForwardedParser returns a function that makes operations from the bodies that other nodes forward. The operation keeps the
 // body, which must not change afterwards. Any goroutine may call the function.
-func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
+func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (request.ForwardedOp, error) {
 	limits := command.DefaultLimits()
 	if o.MaxString > 0 {
 		limits.MaxString = o.MaxString
@@ -53,10 +53,10 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (cl
 // StoreErrors makes cluster.Options.Errors from an Options.StoreError.
 type StoreErrors func(error) (resp.Error, bool)
 
-// AppendError implements cluster.ErrorWriter. The client of another node gets the same error text as a client of this node.
+// AppendError implements request.ErrorWriter. The client of another node gets the same error text as a client of this node.
 func (f StoreErrors) AppendError(dst []byte, err error) []byte {
 	return executor.AppendError(dst, err, f)
 }
 
 // Batch implements cluster.Options.Batch for the operations of this node's clients and those of ForwardedParser.
-func Batch(ops []cluster.Op) (all cluster.Op, n int) { return executor.Batch(ops) }
+func Batch(ops []request.Op) (all request.Op, n int) { return executor.Batch(ops) }

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
@@ -185,14 +185,14 @@ func (s *Server) nodeError(err error, port mode) resp.Value {
 // lister is the keyspace.Client of one command that lists or counts keys.
 type lister struct {
 	s     *session
-	level cluster.Level
+	level quorum.Choice
 }
 
 // keyReader returns the keyspace at the read level of a session. LINEAR reads as QUORUM, because a listing is not one atomic step.
 func (s *session) keyReader(m keyspace.ClientMap) keyspace.Reader {
 	l := lister{s: s, level: s.exec.Levels.Current().Read}
-	if l.level.Level == cluster.LevelLinear {
-		l.level.Level = cluster.LevelQuorum
+	if l.level.Level == quorum.Linear {
+		l.level.Level = quorum.Quorum
 	}
 	return s.srv.keys.At(l.level, l).For(m)
 }

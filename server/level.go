@@ -3,7 +3,7 @@ package server
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/datatype/prefix"
 	"github.com/rondokv/rondo/resp"
@@ -30,7 +30,7 @@ func (s *Server) SetLevels(defaults consistency.Levels, rules []KeyspaceRule) {
 
 // defaultLevels returns the levels of a server without settings.
 func defaultLevels() consistency.Levels {
-	quorum := cluster.Level{Level: cluster.LevelQuorum}
+	quorum := quorum.Choice{Level: quorum.Quorum}
 	return consistency.Levels{Read: quorum, Write: quorum}
 }
 
@@ -96,7 +96,7 @@ func rulesReply(r prefix.Table[executor.Rule]) resp.Value {
 }
 
 // levelOrigin returns where a level comes from. For "default" a rule may apply to some keys.
-func levelOrigin(own, user cluster.Level) string {
+func levelOrigin(own, user quorum.Choice) string {
 	switch {
 	case own.Level != 0:
 		return "connection"

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
@@ -280,7 +280,7 @@ func TestShutdownCommand(t *testing.T) {
 // panicKeyspace panics on demand.
 type panicKeyspace struct{ server.Keyspace }
 
-func (panicKeyspace) At(cluster.Level, keyspace.Client) keyspace.Reader { panic("keys") }
+func (panicKeyspace) At(quorum.Choice, keyspace.Client) keyspace.Reader { panic("keys") }
 
 func TestPanicCostsOneConnection(t *testing.T) {
 	r := servertest.NewServer(t, func(o *server.Options) { o.Keys = panicKeyspace{o.Keys} })

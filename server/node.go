@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/executor"
@@ -54,9 +55,9 @@ type Node interface {
 	KeyInfo(key object.KeyRef, slot object.Slot) []cluster.KeyReport
 
 	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
-	Flush(scope keyspace.Scope, db int, level cluster.Level) error
+	Flush(scope keyspace.Scope, db int, level quorum.Choice) error
 	// FlushFor is Flush for a client whose slot map lacks some primaries.
-	FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level cluster.Level) error
+	FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level quorum.Choice) error
 }
 
 // peers reaches the other nodes of the cluster.
@@ -74,9 +75,9 @@ type peers interface {
 // Keyspace counts and lists keys. Package keyspace implements it.
 type Keyspace interface {
 	// At returns the keys that a client reads at a level.
-	At(level cluster.Level, client keyspace.Client) keyspace.Reader
+	At(level quorum.Choice, client keyspace.Client) keyspace.Reader
 	// List begins a listing of all keys of the ring, for an export.
-	List(db uint8, level cluster.Level, slotOf func(object.KeyRef) object.Slot) *keyspace.Listing
+	List(db uint8, level quorum.Choice, slotOf func(object.KeyRef) object.Slot) *keyspace.Listing
 	// Databases covers the keys that this node stores, and DatabasesAnywhere also knows the databases of other nodes.
 	Databases() [object.DBCount]keyspace.Database
 	DatabasesAnywhere() [object.DBCount]keyspace.Database

@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
@@ -168,9 +168,6 @@ type ConfigError struct {
 
 func (e *ConfigError) Error() string { return e.Name + ": " + e.Reason }
 
-// TransactionLimits are the limits of a transaction over several slots. A zero field has no limit.
-type TransactionLimits = cluster.SpanLimits
-
 // PushLimits restrict the bytes that are queued for a subscriber. The client is disconnected above Hard, or when it stays
 // above Soft for longer than SoftFor. A limit of 0 is off.
 type PushLimits struct {
@@ -229,7 +226,7 @@ type Settings struct {
 	// PipelineOrder is "normal", "strict" or "off": see docs/transactions.md. Empty means "normal".
 	PipelineOrder string
 	// Transactions are the limits of a transaction over several slots.
-	Transactions TransactionLimits
+	Transactions span.Limits
 
 	TrackingMaxKeys int // for CLIENT TRACKING; 0: no limit
 

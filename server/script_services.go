@@ -8,9 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -205,7 +206,7 @@ type scriptLister struct {
 
 func newScriptLister(srv *Server, port mode) *scriptLister {
 	l := &scriptLister{srv: srv, port: port, began: srv.nanos()}
-	l.keys = srv.keys.At(cluster.Level{Level: cluster.LevelQuorum}, l)
+	l.keys = srv.keys.At(quorum.Choice{Level: quorum.Quorum}, l)
 	return l
 }
 
@@ -228,7 +229,7 @@ func (l *scriptLister) Stopped() error {
 	case l.srv.conns.Stopping():
 		return executor.ErrClosing
 	case most > 0 && l.srv.nanos()-l.began > most:
-		return &cluster.SpanLimitError{Limit: cluster.SpanTime, Most: most}
+		return &span.LimitError{Limit: span.LimitTime, Most: most}
 	}
 	return nil
 }

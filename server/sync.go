@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/outbox"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/consistency"
@@ -101,7 +101,7 @@ func (x *exportSource) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed
 		if x.s.srv.node.Outbox().FeedDB().Has(db) { // the feed describes only this cluster
 			keys = slices.DeleteFunc(keys, func(k keyspace.Listed) bool { return outbox.IsStream(k.Name) })
 		}
-		if _, never := errors.AsType[*cluster.LevelError](err); never {
+		if _, never := errors.AsType[*quorum.LevelError](err); never {
 			err = export.FinalError{Err: err}
 		}
 		return keys, more, err

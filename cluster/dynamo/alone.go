@@ -41,7 +41,7 @@ func (dp *dispatcher) runAlone(r *request.Call, reads *object.ReadSet) {
 	}
 	if dp.Votes && dp.voter.OwesRows() {
 		dp.voter.DoubtAlone()
-		dp.ops.Refuse(r, ErrOverloaded)
+		dp.ops.Refuse(r, request.ErrOverloaded)
 		return
 	}
 	dp.Out.Current.Alone = r
@@ -171,7 +171,7 @@ func lastTick(stamp object.Stamp, reads *object.ReadSet) object.HLC {
 //
 // REQUIRES: this node is alone on the ring of every partition, and none of them is in a step.
 type Joint struct {
-	Request // Slot is not looked at
+	request.Request // Slot is not looked at
 
 	Slots      []object.Slot // of the keys that Op reads, in their order
 	Places     []int         // in Partitions, of the same keys
@@ -210,7 +210,7 @@ func (j *Joint) Begin() {
 		return
 	}
 	if slices.ContainsFunc(j.Partitions, owesRows) {
-		r.Err = ErrOverloaded
+		r.Err = request.ErrOverloaded
 		return
 	}
 	reads := r.Reads()

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/stream"
@@ -20,7 +21,7 @@ func TestEntriesTravelWithTheirWriterRow(t *testing.T) {
 		"former replica":   "plan stable bcd, adopt all",
 	} {
 		t.Run(path, func(t *testing.T) {
-			s, err := newStage(4, 3, nil, Limits{TellRecent: 10})
+			s, err := newStage(4, 3, nil, local.Limits{TellRecent: 10})
 			if err != nil {
 				t.Fatal(err)
 			}

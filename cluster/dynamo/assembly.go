@@ -18,14 +18,14 @@ import (
 
 // Assembly evaluates an operation on keys that the primaries of several slots have lent, by the rules of an evaluation in a partition.
 type Assembly struct {
-	opts *Options
-	req  Request
+	opts *local.Options
+	req  request.Request
 	r    *request.Call
 }
 
 // NewAssembly returns the assembly of an operation. level is its write level if it may write, and else its read level.
-func NewAssembly(opts *Options, op Op, write bool, level quorum.Choice) *Assembly {
-	a := &Assembly{opts: opts, req: Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}}
+func NewAssembly(opts *local.Options, op request.Op, write bool, level quorum.Choice) *Assembly {
+	a := &Assembly{opts: opts, req: request.Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}}
 	a.r = request.CallOf(&a.req)
 	a.r.NeedMemory()
 	a.r.LimitMemory(opts.HasRoom)
@@ -97,7 +97,7 @@ func (a *Assembly) AddKey(s *wire.Step, key int, ref object.KeyRef, written bool
 	}
 	e.Rows = local.AppendDirtyRows(e.Rows, ref, k, encoded)
 	if e.Rows = local.AppendDatabaseRow(e.Rows, ref.DB, k.Database); len(e.Rows) > wire.MaxRows {
-		return ErrTooLarge
+		return request.ErrTooLarge
 	}
 	return nil
 }
@@ -110,9 +110,6 @@ func (a *Assembly) Events() ([]outbox.Event, error) {
 	}
 	return outbox.ParseEvents(nil, events.Payload)
 }
-
-// MaxEntryBytes is the most bytes that the entry of one slot may have.
-const MaxEntryBytes = request.MaxSendBytes
 
 // Frees returns the value of wire.Step.Frees for the last evaluation.
 func (a *Assembly) Frees() bool { return !a.r.Exec.AddsData() }

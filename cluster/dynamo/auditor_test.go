@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/wire/audit"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -19,7 +22,7 @@ type auditStage struct {
 const auditKeys = 200
 
 func newAuditStage(t *testing.T) auditStage {
-	s, err := newStage(3, 3, nil, Limits{AuditRows: 64, AuditBytes: 1})
+	s, err := newStage(3, 3, nil, local.Limits{AuditRows: 64, AuditBytes: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +72,7 @@ func (s auditStage) auditUntil(stop func() bool) {
 		}
 		s.step(s.a, "continues", func(p *Partition) { p.Audit.Continue(s.now) })
 		s.mends()
-		s.forward(10 * Millisecond)
+		s.forward(10 * timing.Millisecond)
 	}
 	s.t.Fatal("the audit goes on for ever")
 }
@@ -206,20 +209,22 @@ func TestRoundFromBeforeTheEndOfAnAuditAsksForNoOther(t *testing.T) {
 
 // The first page of a source meets a full disk. A crash after later pages must not leave a record that trusts the journal.
 func TestLoadStoresARefusedDistrust(t *testing.T) {
-	s, err := newStage(4, 3, nil, Limits{})
+	s, err := newStage(4, 3, nil, local.Limits{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.quiet = true
 	d := s.nodes[3]
 	takePage := func(disk string) {
-		var attempt LoadAttempt
+		var attempt transfer.LoadAttempt
 		s.step(d, "begins to load", func(p *Partition) { attempt, err = p.Load.Begin(s.now) })
 		if err != nil {
 			t.Fatal(err)
 		}
 		mustRun(t, s, disk)
-		s.step(d, "takes a page", func(p *Partition) { err = p.Load.Store(s.now, &attempt, &LoadBatch{Head: &LoadHead{Unaudited: true}}) })
+		s.step(d, "takes a page", func(p *Partition) {
+			err = p.Load.Store(s.now, &attempt, &transfer.LoadBatch{Head: &transfer.LoadHead{Unaudited: true}})
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -297,7 +302,7 @@ func TestLatePageOfAnAuditRevivesNothing(t *testing.T) {
 	s.do("hold page b->a")
 	limits := &s.a.p.en.Opts.Limits
 	usual := limits.ReplayTimeout
-	limits.ReplayTimeout = 1000_000 * Millisecond // as on a slow link
+	limits.ReplayTimeout = 1000_000 * timing.Millisecond // as on a slow link
 	s.auditUntil(func() bool { return len(s.held) > 0 })
 	s.do("unhold")
 	late := s.held
@@ -309,7 +314,7 @@ func TestLatePageOfAnAuditRevivesNothing(t *testing.T) {
 	s.step(s.a, "begins a round", func(p *Partition) { p.BeginRound(s.now) })
 	for range 1000 {
 		s.mends()
-		s.forward(20 * Millisecond)
+		s.forward(20 * timing.Millisecond)
 	}
 	s.wantRows(0, s.nodes...)
 	s.queue = append(s.queue, late...)
@@ -355,12 +360,12 @@ func TestCausesOfUnaudited(t *testing.T) {
 // A round takes the place of an audit's copy, so the answers to that copy are dropped. The audit must not wait for their timeout.
 func TestAuditContinuesRightAfterARound(t *testing.T) {
 	s := newAuditStage(t)
-	s.a.p.en.Opts.Limits.ReplayTimeout = 1000_000 * Millisecond
+	s.a.p.en.Opts.Limits.ReplayTimeout = 1000_000 * timing.Millisecond
 	s.remove(s.a, 0)
 	s.do("hold page b->a")
 	s.auditUntil(func() bool { return len(s.held) > 0 })
 	s.step(s.a, "begins a round", func(p *Partition) { p.BeginRound(s.now) })
-	for i := 0; s.a.p.Transfer().Role != TransferRepair; i++ {
+	for i := 0; s.a.p.Transfer().Role != transfer.Repair; i++ {
 		if i == 1000 {
 			t.Fatal("the round does not interrupt the audit")
 		}

@@ -3,6 +3,8 @@ package dynamo
 import (
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/cluster/clock/timing"
 )
 
 func TestUnansweredQuestionsBackOff(t *testing.T) {
@@ -28,7 +30,7 @@ func TestUnansweredQuestionsBackOff(t *testing.T) {
 			}
 			first := len(s.held)
 			for range 70 {
-				s.forward(10 * Millisecond)
+				s.forward(10 * timing.Millisecond)
 			}
 			// After 50, 100, 200 and 400 ms. A fixed pause would give 14 repeats.
 			if first == 0 || len(s.held) < 3*first || len(s.held) > 6*first {

@@ -3,17 +3,21 @@ package dynamo
 import (
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 // shrinkingBatch is a batch whose evaluation keeps only the first member.
 type shrinkingBatch struct {
-	Op
+	request.Op
 	members int
 }
 
-func (b *shrinkingBatch) Outcome() Outcome { return Outcome{Batch: true, Members: b.members} }
+func (b *shrinkingBatch) Outcome() request.Outcome {
+	return request.Outcome{Batch: true, Members: b.members}
+}
 
 func (b *shrinkingBatch) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	b.Op.Eval(in, v, m)
@@ -22,10 +26,10 @@ func (b *shrinkingBatch) Eval(in *object.Input, v *object.View, m *object.Mutati
 
 // Two reads wait behind a transaction, and then run as one batch. The read that the batch leaves out must begin again.
 func TestReadOnlyBatchShrinks(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, linear := c.node(1), quorum.Choice{Level: quorum.Linear}
 	batches := 0
-	a.p.en.Opts.Batch = func(ops []Op) (Op, int) {
+	a.p.en.Opts.Batch = func(ops []request.Op) (request.Op, int) {
 		batches++
 		return &shrinkingBatch{Op: ops[0], members: len(ops)}, len(ops)
 	}

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/memstore"
@@ -21,8 +24,8 @@ func (o *benchOp) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.keys[:], Blind: o.value != nil}
 }
 
-func (*benchOp) Needs() Needs     { return Needs{} }
-func (*benchOp) Outcome() Outcome { return Outcome{} }
+func (*benchOp) Needs() request.Needs     { return request.Needs{} }
+func (*benchOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *benchOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 	if o.value != nil {
@@ -35,13 +38,13 @@ func (o *benchOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) {
 
 // benchmark runs operations at the primary of three replicas, all in this goroutine, every message delivered as a value.
 func benchmark(b *testing.B, value []byte, atomic bool) {
-	c := newTrial(b, 3, 3, Limits{})
+	c := newTrial(b, 3, 3, local.Limits{})
 	primary := c.nodes[0]
 	o := &benchOp{keys: [1]object.KeyRef{{Name: []byte("key:000000000012")}}, value: bytes.Repeat([]byte("v"), 100)}
-	r := &Request{}
+	r := &request.Request{}
 	run := func(write bool) {
 		r.Reset()
-		r.Op, r.Write, r.Atomic, r.Deadline = o, write, atomic, c.now+800*Millisecond
+		r.Op, r.Write, r.Atomic, r.Deadline = o, write, atomic, c.now+800*timing.Millisecond
 		r.ReadLevel, r.WriteLevel = quorum.Choice{Level: quorum.Quorum}, quorum.Choice{Level: quorum.Quorum}
 		primary.step(func(p *Partition) { p.Begin(c.now, r) })
 		for i := 0; i < len(c.mail); i++ {

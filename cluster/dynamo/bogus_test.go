@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -26,7 +28,7 @@ func TestBogusReplies(t *testing.T) {
 
 func bogus(t *testing.T, seed uint64) {
 	rnd := rand.New(rand.NewPCG(seed, 27))
-	c := newTrial(t, 7, []int{1, 2, 3, 5}[rnd.IntN(4)], Limits{RepairOneIn: 2, ReplayRows: 2})
+	c := newTrial(t, 7, []int{1, 2, 3, 5}[rnd.IntN(4)], local.Limits{RepairOneIn: 2, ReplayRows: 2})
 	var trace []string
 	defer func() {
 		if e := recover(); e != nil {
@@ -37,7 +39,7 @@ func bogus(t *testing.T, seed uint64) {
 	level := func() quorum.Choice {
 		return quorum.Choice{Level: levels[rnd.IntN(len(levels))], Sloppy: rnd.IntN(2) == 0}
 	}
-	var begun []*Request
+	var begun []*request.Request
 	for range 200 {
 		n := c.nodes[rnd.IntN(len(c.nodes))]
 		key := string(rune('a' + rnd.IntN(2)))
@@ -110,7 +112,7 @@ func distort(rnd *rand.Rand, c *trial, d parcel) parcel {
 	status := wire.Status(rnd.IntN(14))
 	var rows []wire.Row
 	for range rnd.IntN(3) {
-		k := object.KeyState{Row: object.KeyRow{Tombstone: object.Stamp{HLC: object.HLCOf(int64(c.now / Millisecond)), Node: 9, Inc: 9}}}
+		k := object.KeyState{Row: object.KeyRow{Tombstone: object.Stamp{HLC: object.HLCOf(int64(c.now / timing.Millisecond)), Node: 9, Inc: 9}}}
 		names := []string{"a", "b", "n", "z"}
 		rows = local.AppendKeyRows(rows, keysOf(names[rnd.IntN(4)])[0], &k, nil)
 		if rnd.IntN(3) == 0 {
@@ -156,10 +158,10 @@ func distort(rnd *rand.Rand, c *trial, d parcel) parcel {
 
 // A deadline far away becomes one that has passed: the budget on the wire is cut to 32 bits.
 func TestFarDeadline(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	b := c.node(2)
 	o := opSet("k", "v")
-	r := &Request{Op: o, Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 1<<32*Millisecond}
+	r := &request.Request{Op: o, Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 1<<32*timing.Millisecond}
 	b.step(func(p *Partition) { p.Begin(c.now, r) })
 	for _, d := range c.mail {
 		if budget := d.m.Head().Budget; budget < 800 {
@@ -171,11 +173,11 @@ func TestFarDeadline(t *testing.T) {
 // With one silent replica all answered operations linger until their deadline. A timer's step must not work on all of them
 // when one is due: the next is due a moment later, and so on.
 func TestTickWorksOnWhatIsDue(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a := c.node(1)
 	for i := range 1000 {
 		if i%100 == 0 {
-			c.now += 10 * Millisecond
+			c.now += 10 * timing.Millisecond
 		}
 		c.write(a, opSet(fmt.Sprintf("k%d", i), "v"))
 		c.deliver(amid(1, 2))
@@ -184,7 +186,7 @@ func TestTickWorksOnWhatIsDue(t *testing.T) {
 	if a.p.dispatch.ops.All.Len() != 1000 {
 		t.Fatal("the schedule does not fit")
 	}
-	c.now += 705 * Millisecond
+	c.now += 705 * timing.Millisecond
 	a.step(func(p *Partition) { p.Tick(c.now) })
 	if n := cap(a.p.en.Agenda.Works); n > 500 {
 		t.Fatalf("100 of 1000 operations were due, and there was work for %d", n)
@@ -193,7 +195,7 @@ func TestTickWorksOnWhatIsDue(t *testing.T) {
 
 // A message for a slot of another partition is stored all the same: past that partition's mutex and counts.
 func TestSlotOfAnotherPartition(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	b := c.node(2)
 	m := *c.plant(c.node(3), 1, 0, opSet("k", "v"))
 	m.Slot = ring.Slots - 1
@@ -205,7 +207,7 @@ func TestSlotOfAnotherPartition(t *testing.T) {
 
 // A flush asks the replicas only for their clocks, so its Read names no key.
 func TestReadWithoutKeysIsRefusedWhileRowsAreHalfLoaded(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	b := c.node(2)
 	m := c.plant(c.node(3), 1, 0, opSet("k", "v"))
 	b.p.en.HalfLoaded, c.mail = true, nil

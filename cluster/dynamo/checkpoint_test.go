@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/ring/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -29,7 +31,7 @@ func (l *checkpointLog) RequireOf(_ []object.NodeID, c rollback.Checkpoint, mark
 // A round purges beside a member of a version without checkpoints, but must not require a checkpoint: that member would be refused after its upgrade.
 func TestCheckpointIsRequiredOnlyIfAllHaveIt(t *testing.T) {
 	for name, older := range map[string]int{"no older version": -1, "the primary": 0, "an owner": 1, "a member that is no owner": 3} {
-		s, err := newStage(4, 3, nil, Limits{})
+		s, err := newStage(4, 3, nil, local.Limits{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +62,7 @@ func TestCheckpointIsRequiredOnlyIfAllHaveIt(t *testing.T) {
 // must not purge, however far it has come.
 func TestErrorLateInRoundPurgesNothing(t *testing.T) {
 	for _, stage := range []string{"settle-again", "deliver-again", "agree"} {
-		s, err := newStage(4, 3, nil, Limits{})
+		s, err := newStage(4, 3, nil, local.Limits{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +71,7 @@ func TestErrorLateInRoundPurgesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.holds = []rule{{}}
-		s.forward(a.p.en.Opts.Limits.RoundPause + 50*Millisecond)
+		s.forward(a.p.en.Opts.Limits.RoundPause + 50*timing.Millisecond)
 		asked := slices.IndexFunc(s.held, func(l letter) bool { return l.to == d && l.m.Kind() == wire.KindAsk })
 		if asked < 0 || !a.p.Round() {
 			t.Fatalf("no round waits in %s", stage)

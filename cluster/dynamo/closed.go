@@ -3,6 +3,7 @@ package dynamo
 import (
 	"errors"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
@@ -67,14 +68,14 @@ func (p *Partition) Open() error {
 }
 
 // beginClosed leaves an operation to the other owners, as if this node's store had refused it.
-func (dp *dispatcher) beginClosed(now Time, r *request.Call) {
+func (dp *dispatcher) beginClosed(now timing.Time, r *request.Call) {
 	self := dp.Opts.ID
 	switch {
 	case r.From.Node != 0 || r.StaysHere() || !(local.Reserve{Env: dp.Env}).OthersSuffice(r, self):
 		dp.ops.Refuse(r, &request.StoreError{Err: dp.closed.err()})
 	case dp.ops.Overloaded():
 		dp.Stats.Overloaded++
-		dp.ops.Refuse(r, ErrOverloaded)
+		dp.ops.Refuse(r, request.ErrOverloaded)
 	default:
 		if !r.RefusedBy(self) {
 			r.Refusers = append(r.Refusers, self)

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 )
 
 // scene plays the lines of a story from Go, for a test that needs a loop or looks into a core.
@@ -42,7 +45,7 @@ func (s scene) start(a *actor, text string) *play {
 func (s scene) finish(a *actor, text string) *play {
 	s.t.Helper()
 	p := s.start(a, text)
-	for end := s.now + 1000*Millisecond; !p.done; s.forward(10 * Millisecond) {
+	for end := s.now + 1000*timing.Millisecond; !p.done; s.forward(10 * timing.Millisecond) {
 		if s.now > end {
 			s.t.Fatalf("%s: %s: not finished", a.name, text)
 		}
@@ -93,7 +96,7 @@ func TestClockCeiling(t *testing.T) {
 	s.must(a, "SET k v", "OK")
 	for _, text := range []string{"SET k w", "APPEND k w", "INCR n"} {
 		a.stuckAt = a.Now()
-		if p := s.finish(a, text); !errors.Is(p.r.Err, ErrClockCeiling) {
+		if p := s.finish(a, text); !errors.Is(p.r.Err, request.ErrClockCeiling) {
 			t.Errorf("%s at the ceiling: %s", text, p.result)
 		}
 		for _, replica := range s.replicas() {
@@ -117,7 +120,7 @@ func TestForwardedReadMeetsTheCeiling(t *testing.T) {
 		a.wall = 10 * time.Millisecond
 		a.stuckAt = a.Now()
 	}
-	if p := s.finish(outsider, "GET k"); !errors.Is(p.r.Err, ErrClockCeiling) {
+	if p := s.finish(outsider, "GET k"); !errors.Is(p.r.Err, request.ErrClockCeiling) {
 		t.Errorf("at the ceiling: %s", p.result)
 	}
 	for _, a := range s.replicas() {
@@ -132,7 +135,7 @@ func TestBegunAgainAfterTheCeiling(t *testing.T) {
 	a := s.nodes[0]
 	a.stuckAt = a.Now()
 	p := s.start(a, "SET k v")
-	if !p.r.Finished || !errors.Is(p.r.Err, ErrClockCeiling) {
+	if !p.r.Finished || !errors.Is(p.r.Err, request.ErrClockCeiling) {
 		t.Fatalf("at the ceiling: finished %v, %v", p.r.Finished, p.r.Err)
 	}
 	a.stuckAt, p.done = 0, false

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -44,9 +46,9 @@ func delay[M wire.Message](c *trial, ms int) {
 	c.forward(ms)
 }
 
-func (c *trial) timedOut(r *Request) {
+func (c *trial) timedOut(r *request.Request) {
 	c.t.Helper()
-	var timeout *TimeoutError
+	var timeout *request.TimeoutError
 	if !r.Finished || !errors.As(r.Err, &timeout) {
 		c.t.Fatalf("%s: finished %v, %v, want a timeout", r.Op.(*trialOp).name, r.Finished, r.Err)
 	}
@@ -55,11 +57,11 @@ func (c *trial) timedOut(r *Request) {
 // A write of many rows gets more time, at the primary and at a node that forwards it. A small write beside it does not.
 func TestDeadlineGrowsWithRowsWritten(t *testing.T) {
 	for _, at := range []object.NodeID{1, 4} {
-		c := newTrial(t, 4, 3, Limits{})
+		c := newTrial(t, 4, 3, local.Limits{})
 		large, small := c.write(c.node(at), opFill("h")), c.write(c.node(at), opSet("k", "v"))
 		delay[*wire.Write](c, 800)
 		c.timedOut(small)
-		c.lose(func(d parcel) bool { return WorkOf(d.m).Rows < manyFields })
+		c.lose(func(d parcel) bool { return timing.WorkOf(d.m).Rows < manyFields })
 		c.forward(900)
 		c.deliver(anything)
 		c.done(large, "OK")
@@ -68,7 +70,7 @@ func TestDeadlineGrowsWithRowsWritten(t *testing.T) {
 
 // The additional time ends too.
 func TestLargeWriteTimesOut(t *testing.T) {
-	c := newTrial(t, 4, 3, Limits{})
+	c := newTrial(t, 4, 3, local.Limits{})
 	r := c.write(c.node(4), opFill("h"))
 	delay[*wire.Write](c, 2000)
 	c.timedOut(r)
@@ -76,7 +78,7 @@ func TestLargeWriteTimesOut(t *testing.T) {
 
 // An operation that reads many rows gets more time for the replicas to read them too. It sends only the rows that it changes.
 func TestDeadlineGrowsWithRowsRead(t *testing.T) {
-	c := newTrial(t, 4, 3, Limits{})
+	c := newTrial(t, 4, 3, local.Limits{})
 	c.write(c.node(1), opFill("h"))
 	c.deliver(anything)
 	r := c.write(c.node(4), opDropOne("h"))
@@ -92,7 +94,7 @@ func TestDeadlineGrowsWithRowsRead(t *testing.T) {
 
 // A node that waits for a long reply is notified, and gives it time to arrive.
 func TestDeadlineGrowsWithTheReply(t *testing.T) {
-	c := newTrial(t, 4, 3, Limits{})
+	c := newTrial(t, 4, 3, local.Limits{})
 	value := strings.Repeat("x", 4<<20) // it takes one second more
 	c.write(c.node(1), opSet("k", value))
 	c.deliver(anything)
@@ -104,7 +106,7 @@ func TestDeadlineGrowsWithTheReply(t *testing.T) {
 
 // An operation that names many elements gets more time from the start, also to reach the primary.
 func TestDeadlineGrowsWithArguments(t *testing.T) {
-	c := newTrial(t, 4, 3, Limits{})
+	c := newTrial(t, 4, 3, local.Limits{})
 	o := opFill("h")
 	for i := range manyFields {
 		o.read.Elements = append(o.read.Elements, object.ElementRef{Sub: fieldSub(i)})
@@ -116,8 +118,8 @@ func TestDeadlineGrowsWithArguments(t *testing.T) {
 }
 
 func TestFixedDeadlineDoesNotGrow(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
-	r := &Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 100*Millisecond, FixedDeadline: true}
+	c := newTrial(t, 3, 3, local.Limits{})
+	r := &request.Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 100*timing.Millisecond, FixedDeadline: true}
 	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
 	delay[*wire.Write](c, 100)
 	c.timedOut(r)
@@ -125,7 +127,7 @@ func TestFixedDeadlineDoesNotGrow(t *testing.T) {
 
 // A write of many keys reaches the replicas with each row under its own key.
 func TestWriteOfManyKeys(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	o := &trialOp{name: "many", eval: func(_ *object.Input, v *object.View, m *object.Mutation) string {
 		for i := 0; i < len(v.Keys); i += 2 {
 			m.Set(i, fmt.Append(nil, "v", i), 0)
@@ -147,9 +149,9 @@ func TestWriteOfManyKeys(t *testing.T) {
 }
 
 // busy makes all nodes take one node for busy until then.
-func (c *trial) busy(node object.NodeID, until Time) {
+func (c *trial) busy(node object.NodeID, until timing.Time) {
 	for _, n := range c.nodes {
-		n.p.en.Opts.BusyUntil = func(id object.NodeID) Time {
+		n.p.en.Opts.BusyUntil = func(id object.NodeID) timing.Time {
 			if id == node {
 				return until
 			}
@@ -164,8 +166,8 @@ func TestWaitsForBusyOwner(t *testing.T) {
 		"forward": delay[*wire.Forward], "read": delay[*wire.Read], "write": delay[*wire.Write], "reply": delay[*wire.ForwardReply],
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newTrial(t, 4, 3, Limits{})
-			c.busy(2, c.now+5000*Millisecond)
+			c := newTrial(t, 4, 3, local.Limits{})
+			c.busy(2, c.now+5000*timing.Millisecond)
 			r := c.write(c.node(4), opAppend("k", "v"))
 			held(c, 4000)
 			c.deliver(anything)
@@ -178,15 +180,15 @@ func TestWaitForBusyOwnerEnds(t *testing.T) {
 	for _, s := range []struct {
 		name       string
 		busy       object.NodeID
-		busyFor    Time
+		busyFor    timing.Time
 		answeredMs int
 	}{
-		{"the busy node is no owner", 4, 5000 * Millisecond, 800},
-		{"the owner becomes idle or silent", 2, 2000 * Millisecond, 2000},
-		{"the owner is never idle", 2, 10 * MaxBusyWait, 800 + int(MaxBusyWait/Millisecond)},
+		{"the busy node is no owner", 4, 5000 * timing.Millisecond, 800},
+		{"the owner becomes idle or silent", 2, 2000 * timing.Millisecond, 2000},
+		{"the owner is never idle", 2, 10 * timing.MaxBusyWait, 800 + int(timing.MaxBusyWait/timing.Millisecond)},
 	} {
 		t.Run(s.name, func(t *testing.T) {
-			c := newTrial(t, 4, 3, Limits{})
+			c := newTrial(t, 4, 3, local.Limits{})
 			c.busy(s.busy, c.now+s.busyFor)
 			r := c.write(c.node(1), opSet("k", "v"))
 			if c.forward(s.answeredMs - 10); r.Finished {
@@ -200,8 +202,8 @@ func TestWaitForBusyOwnerEnds(t *testing.T) {
 
 // A node does not go around a busy owner that has not yet answered its question for the permission to write.
 func TestBusyOwnerIsAwaited(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
-	c.busy(2, c.now+5000*Millisecond)
+	c := newTrial(t, 3, 3, local.Limits{})
+	c.busy(2, c.now+5000*timing.Millisecond)
 	c.node(1).p.StoodStill()
 	r := c.write(c.node(1), opSet("k", "v"))
 	c.deliver(amid(1, 3))
@@ -215,11 +217,11 @@ func TestBusyOwnerIsAwaited(t *testing.T) {
 
 // The driver learns that the step which evaluates a large operation is large, although a small message has caused it.
 func TestEvaluationIsAnnounced(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
-	r := &Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 800*Millisecond, Bytes: 8 * manyFields}
+	c := newTrial(t, 3, 3, local.Limits{})
+	r := &request.Request{Op: opFill("h"), Write: true, ReadLevel: strict, WriteLevel: strict, Deadline: c.now + 800*timing.Millisecond, Bytes: 8 * manyFields}
 	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
 	rows := 0
-	c.node(1).p.en.Opts.Working = func(_ ring.Partition, w Work) { rows += w.Rows }
+	c.node(1).p.en.Opts.Working = func(_ ring.Partition, w timing.Work) { rows += w.Rows }
 	c.deliver(anything)
 	if c.done(r, "OK"); rows != manyFields {
 		t.Errorf("%d rows were announced", rows)
@@ -228,7 +230,7 @@ func TestEvaluationIsAnnounced(t *testing.T) {
 
 // Only a few batches may move a deadline. The batches of an earlier try do not count.
 func TestTryForgetsEarlierBatches(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	r := c.write(c.node(1), opSet("k", "v"))
 	c.deliver(anything)
 	request.CallOf(r).Batches = 4
@@ -240,12 +242,12 @@ func TestTryForgetsEarlierBatches(t *testing.T) {
 
 // A tick is late, so a transaction commits just before its deadline. A driver abandons a request that the core keeps beyond its deadline.
 func TestLateCommitMovesTheDeadline(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
-	r := &Request{
-		Op: opIncr("k"), Write: true, Atomic: true, ReadLevel: strict, WriteLevel: quorum.Choice{Level: quorum.All}, Deadline: c.now + 803*Millisecond,
+	c := newTrial(t, 3, 3, local.Limits{})
+	r := &request.Request{
+		Op: opIncr("k"), Write: true, Atomic: true, ReadLevel: strict, WriteLevel: quorum.Choice{Level: quorum.All}, Deadline: c.now + 803*timing.Millisecond,
 	}
 	c.node(1).step(func(p *Partition) { p.Begin(c.now, r) })
-	c.now = r.Deadline - Millisecond
+	c.now = r.Deadline - timing.Millisecond
 	c.deliver(func(parcel) bool { return c.node(1).p.en.Stats.Commits == 0 })
 	c.forward(2)
 	if commits := c.node(1).p.en.Stats.Commits; commits != 1 || r.Finished || r.Deadline <= c.now {

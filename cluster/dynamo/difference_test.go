@@ -6,6 +6,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -26,7 +29,7 @@ type gap struct {
 }
 
 func newGap(t *testing.T, kind byte, stale object.NodeID) *gap {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1, TellRecent: 10})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, TellRecent: 10})
 	for _, n := range c.nodes {
 		n.dead[2] = true
 	}
@@ -127,7 +130,7 @@ func (g *gap) count(d parcel) bool {
 // ask begins some operations at once at node 1, and demands a reply of each. passes decides which messages arrive.
 func (g *gap) ask(clients int, op func() *trialOp, level quorum.Level, want int, passes func(parcel) bool) {
 	g.t.Helper()
-	var all []*Request
+	var all []*request.Request
 	for range clients {
 		choice := quorum.Choice{Level: level}
 		all = append(all, g.begin(g.node(1), op(), false, choice, choice))
@@ -135,7 +138,7 @@ func (g *gap) ask(clients int, op func() *trialOp, level quorum.Level, want int,
 	for range 700 {
 		g.deliver(passes)
 		g.lose(anything)
-		if !slices.ContainsFunc(all, func(r *Request) bool { return !r.Finished }) {
+		if !slices.ContainsFunc(all, func(r *request.Request) bool { return !r.Finished }) {
 			break
 		}
 		g.forward(1)
@@ -240,10 +243,10 @@ func TestSyncAfterAMissedClear(t *testing.T) {
 // TestSyncRepeatsLostQuestions: the first copy of each message of the sync is lost.
 func TestSyncRepeatsLostQuestions(t *testing.T) {
 	g := newGap(t, object.SubHashField, 3)
-	g.node(1).p.en.Opts.Limits.ReplayTimeout = 5 * Millisecond
+	g.node(1).p.en.Opts.Limits.ReplayTimeout = 5 * timing.Millisecond
 	g.fill()
 	g.change(nil, numbers(7, 40, 71), g.fresh)
-	lostAt := map[uint64]Time{}
+	lostAt := map[uint64]timing.Time{}
 	g.ask(1, g.opCount, quorum.Linear, len(g.alive), func(d parcel) bool {
 		if k, id := d.m.Kind(), d.m.Head().ID; k == wire.KindCompare || k == wire.KindFetch || k == wire.KindWrite {
 			if lostAt[id] == 0 {
@@ -323,7 +326,7 @@ func TestLongQueueIsNotReadWhole(t *testing.T) {
 	limits.AuditRows = 8
 	g.fill()
 	g.change(numbers(backlog, 40, 1), numbers(0, 40, 1), g.fresh)
-	questions, sentAt := 0, map[uint64]Time{}
+	questions, sentAt := 0, map[uint64]timing.Time{}
 	linear := quorum.Choice{Level: quorum.Linear}
 	r := g.begin(g.stale, g.opCount(), false, linear, linear)
 	for i := 0; i < 700 && !r.Finished; i++ {
@@ -333,7 +336,7 @@ func TestLongQueueIsNotReadWhole(t *testing.T) {
 					sentAt[id] = g.now
 					questions++
 				}
-				return g.now >= sentAt[id]+3*Millisecond
+				return g.now >= sentAt[id]+3*timing.Millisecond
 			}
 			return amid(1, 3)(d)
 		})

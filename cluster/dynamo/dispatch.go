@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
@@ -25,7 +26,7 @@ type dispatcher struct {
 	txns       transactions
 }
 
-func (dp *dispatcher) begin(now Time, r *request.Call) {
+func (dp *dispatcher) begin(now timing.Time, r *request.Call) {
 	dp.begun++
 	r.NeedMemory()
 	reads := r.Reads()
@@ -38,7 +39,7 @@ func (dp *dispatcher) begin(now Time, r *request.Call) {
 	single := dp.Single && (dp.Alone || len(dp.permission.missing) == 0 || !dp.Place.NeedsPermission(r)) && !dp.needsLeader(r)
 	if !single && dp.ops.Overloaded() {
 		dp.Stats.Overloaded++
-		dp.ops.Answer(r, ErrOverloaded, 0)
+		dp.ops.Answer(r, request.ErrOverloaded, 0)
 		return
 	}
 	if single {
@@ -118,7 +119,7 @@ func passesRead(en *local.Env, r *request.Call) bool {
 }
 
 // runPrimary runs a write at the node that is the primary in its own view, or in the view of the node that forwarded the write.
-func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSet) {
+func (dp *dispatcher) runPrimary(now timing.Time, r *request.Call, reads *object.ReadSet) {
 	pm := dp.permission
 	if !dp.Place.NeedsPermission(r) || len(pm.missing) == 0 && (!pm.Defers() || pm.decided) {
 		dp.runWrite(now, r, reads)
@@ -146,7 +147,7 @@ func (dp *dispatcher) runPrimary(now Time, r *request.Call, reads *object.ReadSe
 }
 
 // runFenced starts a write that does not wait for a missing permission. A flush cannot be a transaction, so it only waits for the fence.
-func (dp *dispatcher) runFenced(now Time, r *request.Call, reads *object.ReadSet) {
+func (dp *dispatcher) runFenced(now timing.Time, r *request.Call, reads *object.ReadSet) {
 	if reads.Flush != 0 && dp.txns.FenceStands() {
 		plain{dp}.write(now, r, reads, local.FromData)
 		return
@@ -161,7 +162,7 @@ func (dp *dispatcher) runFenced(now Time, r *request.Call, reads *object.ReadSet
 }
 
 // runWrite starts an operation that has the permission to write, or needs none.
-func (dp *dispatcher) runWrite(now Time, r *request.Call, reads *object.ReadSet) {
+func (dp *dispatcher) runWrite(now timing.Time, r *request.Call, reads *object.ReadSet) {
 	switch {
 	case !r.InRegister():
 		plain{dp}.write(now, r, reads, local.FromData)
@@ -173,7 +174,7 @@ func (dp *dispatcher) runWrite(now Time, r *request.Call, reads *object.ReadSet)
 }
 
 // runAsOwner starts a request at this node, although another node would be chosen.
-func (dp *dispatcher) runAsOwner(now Time, r *request.Call) {
+func (dp *dispatcher) runAsOwner(now timing.Time, r *request.Call) {
 	reads := r.Reads()
 	if r.AtPrimary() {
 		dp.runPrimary(now, r, &reads)
@@ -184,7 +185,7 @@ func (dp *dispatcher) runAsOwner(now Time, r *request.Call) {
 
 // beginWithoutReplicas is for when no replica is alive: the first live fallback takes blind writes at ANY or SLOPPY, and
 // answers SLOPPY reads from its hints. All else needs a replica.
-func (dp *dispatcher) beginWithoutReplicas(now Time, r *request.Call, reads *object.ReadSet) {
+func (dp *dispatcher) beginWithoutReplicas(now timing.Time, r *request.Call, reads *object.ReadSet) {
 	allowed := r.ReadLevel.Sloppy && !r.InRegister()
 	if r.Write {
 		allowed = reads.Blind && reads.Flush == 0 && request.TakesFallbacks(r)
@@ -230,7 +231,7 @@ func (dp *dispatcher) unavailable(r *request.Call) {
 }
 
 // BeginAgain begins an operation once more of which nothing was stored.
-func (dp *dispatcher) BeginAgain(now Time, op *inflight.Op) {
+func (dp *dispatcher) BeginAgain(now timing.Time, op *inflight.Op) {
 	r, waited := op.Req, op.Lock != nil || op.Phase == inflight.AwaitingPermission
 	for member := range r.Each {
 		member.Displaced = member.Displaced || op.Lock != nil && !dp.voter.Follows(dp.Opts.ID)
@@ -249,7 +250,7 @@ func (dp *dispatcher) BeginAgain(now Time, op *inflight.Op) {
 }
 
 // Drop answers with an error of an operation that stored nothing.
-func (dp *dispatcher) Drop(now Time, op *inflight.Op, err error) {
+func (dp *dispatcher) Drop(now timing.Time, op *inflight.Op, err error) {
 	if r := op.Req; dp.forwarder.passesOn(r, err) {
 		dp.ops.Detach(op)
 		dp.forwarder.refuseHere(now, r, err)
@@ -260,13 +261,13 @@ func (dp *dispatcher) Drop(now Time, op *inflight.Op, err error) {
 }
 
 // Pass implements coord.Dispatcher.
-func (dp *dispatcher) Pass(now Time, op *inflight.Op, to object.NodeID) {
+func (dp *dispatcher) Pass(now timing.Time, op *inflight.Op, to object.NodeID) {
 	r := op.Req
 	dp.ops.Detach(op)
 	dp.forwarder.forward(now, r, to)
 }
 
-func (dp *dispatcher) workOn(now Time, op *inflight.Op, w local.Work) {
+func (dp *dispatcher) workOn(now timing.Time, op *inflight.Op, w local.Work) {
 	switch {
 	case w.Kind == local.WorkSwitch:
 		dp.coord.Switch(now, op)
@@ -290,7 +291,7 @@ func (dp *dispatcher) workOn(now Time, op *inflight.Op, w local.Work) {
 }
 
 // passOver lets an operation go on without a node whose answers are overdue, if that is safe and can help.
-func (dp *dispatcher) passOver(now Time, op *inflight.Op, late object.NodeID) {
+func (dp *dispatcher) passOver(now timing.Time, op *inflight.Op, late object.NodeID) {
 	switch op.Phase {
 	case inflight.Gathering:
 		dp.coord.HedgeFor(op, late)
@@ -302,7 +303,7 @@ func (dp *dispatcher) passOver(now Time, op *inflight.Op, late object.NodeID) {
 }
 
 // tick ends an operation that has waited for another node's reply or permission until its deadline.
-func (dp *dispatcher) tick(now Time, op *inflight.Op) {
+func (dp *dispatcher) tick(now timing.Time, op *inflight.Op) {
 	if op.Ends() > now || dp.ops.WaitsForBusy(now, op) {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -50,7 +51,7 @@ func (c *trial) pop(n *party, last bool) string {
 func TestPopsDoNotWalkOverTombstones(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		for _, last := range []bool{false, true} {
-			c := newTrial(t, nodes, nodes, Limits{PackBytes: 1})
+			c := newTrial(t, nodes, nodes, local.Limits{PackBytes: 1})
 			for i := range 300 {
 				c.write(c.node(1), opField("h", fmt.Sprintf("%03d", i), 10))
 				c.deliver(anything)
@@ -85,7 +86,7 @@ func TestPopsAgainstATwin(t *testing.T) {
 	for seed := range testseed.Range(40) {
 		rnd := rand.New(rand.NewPCG(seed, 9))
 		nodes := 1 + 2*int(seed%2)
-		c := newTrial(t, nodes, nodes, Limits{PackBytes: 1 + 200*int(seed%3)})
+		c := newTrial(t, nodes, nodes, local.Limits{PackBytes: 1 + 200*int(seed%3)})
 		var twin []string
 		for step := range 150 {
 			field := fmt.Sprintf("%02d", rnd.IntN(40))
@@ -125,7 +126,7 @@ func TestPopsAgainstATwin(t *testing.T) {
 
 // a remembers that nothing lives before a certain field. b, which takes a for dead, writes one there at ONE. After that a pops it.
 func TestPopHearsOfWhatIsBeforeItsEdge(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1})
 	a, b := c.node(1), c.node(2)
 	for _, field := range []string{"3", "4", "5"} {
 		c.write(a, opField("h", field, 10))
@@ -151,7 +152,7 @@ func TestPopHearsOfWhatIsBeforeItsEdge(t *testing.T) {
 
 // a remembers that nothing lives, for the expiry has passed. b had lifted it in time, and a hears of that later.
 func TestEdgesUnderAnExpiryThatWasLifted(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1})
 	a, b := c.node(1), c.node(2)
 	expire := func(ms int64) *trialOp {
 		return &trialOp{name: fmt.Sprint("expire ", ms), read: object.ReadSet{Keys: keysOf("h")}, eval: func(in *object.Input, _ *object.View, m *object.Mutation) string {
@@ -202,7 +203,7 @@ func TestEdgesUnderAnExpiryThatWasLifted(t *testing.T) {
 
 // A pop sends the element that it took, not what else it has read.
 func TestPopSendsWhatItTook(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	c.write(c.node(1), opFields("h", 9, 10))
 	c.deliver(anything)
 	sent := 0

@@ -14,7 +14,7 @@ import (
 // A SLOPPY read at a fallback that holds no hint for the key says "absent": of other fallbacks only those that hold one
 // count (StatusNoHint), of this node itself it is not asked.
 func TestFallbackWithoutAHintKnowsNothing(t *testing.T) {
-	c := newTrial(t, 5, 3, Limits{})
+	c := newTrial(t, 5, 3, local.Limits{})
 	c.write(c.node(1), opSet("k", "v"))
 	c.deliver(anything)
 	d := c.node(4)
@@ -28,7 +28,7 @@ func TestFallbackWithoutAHintKnowsNothing(t *testing.T) {
 
 // An ack of hints is taken from anybody who knows the batch's number: the hint is let go though the target has nothing.
 func TestHintsAreAckedByTheirTarget(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a := c.node(1)
 	a.dead[3] = true
 	c.write(a, opSet("k", "v"))
@@ -58,7 +58,7 @@ func TestHintsAreAckedByTheirTarget(t *testing.T) {
 //
 // All replicas are dead. Of the fallbacks 4, 5, 6, node 6 does not hear 4 and passes a SET at ANY to 5, which does hear 4.
 func TestAnyAtAFallbackThatIsNotTheFirst(t *testing.T) {
-	c := newTrial(t, 6, 3, Limits{})
+	c := newTrial(t, 6, 3, local.Limits{})
 	for _, n := range c.nodes {
 		n.dead = map[object.NodeID]bool{1: true, 2: true, 3: true}
 	}
@@ -74,7 +74,7 @@ func TestAnyAtAFallbackThatIsNotTheFirst(t *testing.T) {
 
 // Hints of a database's clear are not looked at when a fallback reads its hints: what was flushed shows.
 func TestHintedFlush(t *testing.T) {
-	c := newTrial(t, 4, 3, Limits{})
+	c := newTrial(t, 4, 3, local.Limits{})
 	d := c.node(4)
 	d.dead = map[object.NodeID]bool{1: true, 2: true, 3: true}
 	sloppy := quorum.Choice{Level: quorum.One, Sloppy: true}
@@ -94,7 +94,7 @@ func TestHintedFlush(t *testing.T) {
 
 // A hint that its target cannot take holds up all hints behind it for ever: the replay begins at the first each time.
 func TestOneBadRowHoldsUpNoHints(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{ReplayRows: 1})
+	c := newTrial(t, 3, 3, local.Limits{ReplayRows: 1})
 	a, third := c.node(1), c.node(3)
 	a.dead[3] = true
 	for i := range 4 {
@@ -125,7 +125,7 @@ func TestOneBadRowHoldsUpNoHints(t *testing.T) {
 // ANY is refused by a fallback that hears a replica which the node that forwarded the operation does not: it may not
 // forward it on again, but it could keep it.
 func TestAnyAtAFallbackThatHearsAHome(t *testing.T) {
-	c := newTrial(t, 6, 3, Limits{})
+	c := newTrial(t, 6, 3, local.Limits{})
 	c.node(6).dead = map[object.NodeID]bool{1: true, 2: true, 3: true, 5: true}
 	least := quorum.Choice{Level: quorum.Any}
 	r := c.begin(c.node(6), opSet("k", "v"), true, least, least)

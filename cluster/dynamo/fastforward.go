@@ -3,6 +3,7 @@ package dynamo
 import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -12,12 +13,12 @@ import (
 type fastForward struct {
 	fastEntry
 	req             *request.Call
-	sentAt, limitAt Time
+	sentAt, limitAt timing.Time
 	unsent          bool
 	sent            wire.Forward
 }
 
-func beginForward(f *FastPath, p *Partition, now Time, r *request.Call, reads *object.ReadSet) bool {
+func beginForward(f *FastPath, p *Partition, now timing.Time, r *request.Call, reads *object.ReadSet) bool {
 	en := &p.en
 	if r.StaysHere() || !isFit(en, en.Place.IDs[0]) || reads.Blind && !en.OffersWrites() {
 		return false
@@ -31,7 +32,7 @@ func beginForward(f *FastPath, p *Partition, now Time, r *request.Call, reads *o
 	p.dispatch.begun++
 	en.Stats.Passed++
 	p.fast.add(&fw.fastEntry)
-	fw.unsent = !f.Driver.Send(Envelope{To: en.Place.IDs[0], Message: &fw.sent})
+	fw.unsent = !f.Driver.Send(local.Envelope{To: en.Place.IDs[0], Message: &fw.sent})
 	return true
 }
 
@@ -64,11 +65,11 @@ func (fw *fastForward) promote(p *Partition) {
 type parsedForward struct {
 	fastEntry
 	message   *wire.Forward
-	operation ForwardedOp
+	operation request.ForwardedOp
 }
 
 // keepParsed saves the next step from parsing a message again. REQUIRES: op was not evaluated.
-func keepParsed(p *Partition, m *wire.Forward, op ForwardedOp) {
+func keepParsed(p *Partition, m *wire.Forward, op request.ForwardedOp) {
 	pf := &parsedForward{message: m, operation: op}
 	pf.op = pf
 	p.fast.add(&pf.fastEntry)
@@ -77,9 +78,9 @@ func keepParsed(p *Partition, m *wire.Forward, op ForwardedOp) {
 func (pf *parsedForward) promote(p *Partition) { p.mem.parsed = pf }
 
 // parse is ParseForwarded. pf may be nil.
-func (pf *parsedForward) parse(host Parser, m *wire.Forward) (ForwardedOp, error) {
+func (pf *parsedForward) parse(host request.Parser, m *wire.Forward) (request.ForwardedOp, error) {
 	if pf != nil && pf.message == m {
 		return pf.operation, nil
 	}
-	return ParseForwarded(host, m)
+	return request.ParseForwarded(host, m)
 }

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -32,9 +33,9 @@ type fastOp interface {
 type fastEntry struct {
 	next  *fastEntry
 	op    fastOp
-	id    uint64 // in the replies that it awaits; 0: none
-	batch uint64 // this node's rows count once this batch is durable
-	due   Time   // when it needs a tick; 0: never
+	id    uint64      // in the replies that it awaits; 0: none
+	batch uint64      // this node's rows count once this batch is durable
+	due   timing.Time // when it needs a tick; 0: never
 }
 
 func (e *fastEntry) durable(p *Partition) bool { return e.batch <= p.en.Out.Durable }
@@ -101,7 +102,7 @@ func (l *fastList) remove(e *fastEntry) {
 }
 
 // earliest returns the earlier of at and the next tick that the list needs. 0 means never.
-func (l *fastList) earliest(at Time) Time {
+func (l *fastList) earliest(at timing.Time) timing.Time {
 	for e := l.first; e != nil; e = e.next {
 		if e.due != 0 && (at == 0 || e.due < at) {
 			at = e.due

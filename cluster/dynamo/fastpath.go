@@ -31,7 +31,7 @@ type FastPath struct {
 	replies  spares[fastReply]
 
 	step    local.Memory
-	request Request         // evaluates overwrites, because their own requests are not in the processor's caches
+	request request.Request // evaluates overwrites, because their own requests are not in the processor's caches
 	theirs  object.KeyState // a peer's row
 	key     [1]object.KeyRef
 	ready   Ready
@@ -42,16 +42,16 @@ type FastDriver interface {
 	// Store stores r.Writes as one batch, and notifies r.Stored. It must not use the reserve of a full disk.
 	Store(r *Ready) error
 	// Send returns false if the link has not taken the message.
-	Send(Envelope) bool
+	Send(local.Envelope) bool
 	// Done is called for a request that has finished. The request needs no more waiting.
-	Done(*Request)
+	Done(*request.Request)
 }
 
 // maxFastBytes limits the arguments of an operation. Large work needs more time, which only a step can grant.
 const maxFastBytes = 16 << 10
 
 // Begin offers a client's operation. The request is pending if the result is true.
-func (f *FastPath) Begin(p *Partition, now Time, req *Request) bool {
+func (f *FastPath) Begin(p *Partition, now timing.Time, req *request.Request) bool {
 	level := req.ReadLevel
 	if req.Write {
 		level = req.WriteLevel
@@ -85,7 +85,7 @@ func ofOneKey(reads *object.ReadSet) bool {
 }
 
 // Receive offers a peer's message.
-func (f *FastPath) Receive(p *Partition, now Time, from object.NodeID, m wire.Message) bool {
+func (f *FastPath) Receive(p *Partition, now timing.Time, from object.NodeID, m wire.Message) bool {
 	switch m := m.(type) {
 	case *wire.Forward:
 		return !m.Register && admitsRequest(p, &m.Header, m.Slot) && serveForward(f, p, now, from, m)

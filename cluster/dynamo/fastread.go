@@ -19,14 +19,14 @@ type fastRead struct {
 	fastEntry
 	req              *request.Call
 	asked, same      inflight.NodeSet // of the peers
-	askedAt, hedgeAt Time
+	askedAt, hedgeAt timing.Time
 	readsMore        bool // its evaluation has asked for more rows
 
 	sent wire.Read
 	key  [1]wire.KeyRead
 }
 
-func beginRead(f *FastPath, p *Partition, now Time, r *request.Call, reads *object.ReadSet) bool {
+func beginRead(f *FastPath, p *Partition, now timing.Time, r *request.Call, reads *object.ReadSet) bool {
 	en, co := &p.en, &p.dispatch.coord
 	if len(reads.Elements) > 0 || !en.Place.Leads() || co.NextReadAsksAll() || !allFit(en) {
 		return false
@@ -52,13 +52,13 @@ func beginRead(f *FastPath, p *Partition, now Time, r *request.Call, reads *obje
 	for n := 1; n < quorum.Majority(replicas); n++ {
 		i := (en.Place.Self + n) % replicas
 		rd.asked |= 1 << i
-		f.Driver.Send(Envelope{To: en.Place.IDs[i], Message: m}) // a lost message makes the read hedge
+		f.Driver.Send(local.Envelope{To: en.Place.IDs[i], Message: m}) // a lost message makes the read hedge
 	}
 	return true
 }
 
 // receive counts a replica that has the same row.
-func (rd *fastRead) receive(f *FastPath, p *Partition, now Time, from object.NodeID) bool {
+func (rd *fastRead) receive(f *FastPath, p *Partition, now timing.Time, from object.NodeID) bool {
 	i := slices.Index(p.en.Place.IDs, from)
 	if i < 0 || !(rd.asked &^ rd.same).Has(i) {
 		return false

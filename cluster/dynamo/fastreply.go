@@ -2,6 +2,7 @@ package dynamo
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -10,7 +11,7 @@ import (
 // fastReply is a replica's reply that waits until the replica's rows are durable.
 type fastReply struct {
 	fastEntry
-	Envelope // with one of the messages below
+	local.Envelope // with one of the messages below
 
 	toWrite wire.WriteReply
 	toRead  wire.ReadReply
@@ -18,7 +19,7 @@ type fastReply struct {
 }
 
 // send sends the reply now, or adds it to the list.
-func (r *fastReply) send(f *FastPath, p *Partition, e Envelope) {
+func (r *fastReply) send(f *FastPath, p *Partition, e local.Envelope) {
 	r.op, r.batch, r.Envelope = r, p.en.Out.Applied, e
 	p.fast.add(&r.fastEntry)
 	r.advance(f, p)
@@ -59,7 +60,7 @@ func serveRead(f *FastPath, p *Partition, from object.NodeID, m *wire.Read) bool
 	r := f.replies.take()
 	r.toRead.Header, r.toRead.Same = en.Out.Reply(&m.Header), r.same[:]
 	local.SetSame(&r.toRead, 0, 1)
-	r.send(f, p, Envelope{To: from, Message: &r.toRead})
+	r.send(f, p, local.Envelope{To: from, Message: &r.toRead})
 	return true
 }
 
@@ -92,12 +93,12 @@ func serveWrite(f *FastPath, p *Partition, from object.NodeID, m *wire.Write) bo
 	}
 	r := f.replies.take()
 	r.toWrite.Header, r.toWrite.Attempt = en.Out.Reply(&m.Header), m.Attempt
-	r.send(f, p, Envelope{To: from, Message: &r.toWrite})
+	r.send(f, p, local.Envelope{To: from, Message: &r.toWrite})
 	return true
 }
 
 // storeRow merges the only row of a write into this node's own, and stores the result. op is the write's operation, if it is this node's.
-func (f *FastPath) storeRow(p *Partition, m *wire.Write, op Op) (stored bool) {
+func (f *FastPath) storeRow(p *Partition, m *wire.Write, op request.Op) (stored bool) {
 	former := f.lend(p)
 	if mergeRow(f, &p.en, m) {
 		if op != nil {

@@ -21,13 +21,13 @@ import (
 type fastWrite struct {
 	fastEntry
 	acks inflight.NodeSet // of the peers
-	op   Op               // nil once it is answered
+	op   request.Op       // nil once it is answered
 
 	// Its client:
 	req      *request.Call // of this node; nil if a peer has forwarded the write
 	from     object.NodeID
 	forward  *wire.Forward
-	deadline Time
+	deadline timing.Time
 
 	sent    wire.Write
 	row     [1]wire.Row
@@ -39,13 +39,13 @@ type fastWrite struct {
 }
 
 // serveForward runs a peer's write.
-func serveForward(f *FastPath, p *Partition, now Time, from object.NodeID, m *wire.Forward) bool {
+func serveForward(f *FastPath, p *Partition, now timing.Time, from object.NodeID, m *wire.Forward) bool {
 	plain := m.Write && quorum.Level(m.WriteLevel) == quorum.Quorum && m.Sloppy == 0 && m.Try.Number == 0
 	plain = plain && (m.Origin.Node == 0 || m.Try.Born != 0 && !p.en.Receipts.Searched(m.Try.Born))
 	if !plain || len(m.Body) > maxFastBytes || p.en.Host.Now() > m.Limit || !leadsWrites(p) || p.en.Opts.GuessesTime() {
 		return false
 	}
-	op, err := ParseForwarded(p.en.Host, m)
+	op, err := request.ParseForwarded(p.en.Host, m)
 	if err != nil {
 		return false
 	}
@@ -55,7 +55,7 @@ func serveForward(f *FastPath, p *Partition, now Time, from object.NodeID, m *wi
 		return false
 	}
 	w := f.writes.take()
-	w.op, w.from, w.forward, w.deadline = op, from, m, now+Time(m.Budget)*Millisecond
+	w.op, w.from, w.forward, w.deadline = op, from, m, now+timing.Time(m.Budget)*timing.Millisecond
 	return w.begin(f, p, now, &reads)
 }
 
@@ -86,7 +86,7 @@ func leadsWrites(p *Partition) bool {
 }
 
 // begin evaluates and offers the write. It returns false if nothing was sent.
-func (w *fastWrite) begin(f *FastPath, p *Partition, now Time, reads *object.ReadSet) bool {
+func (w *fastWrite) begin(f *FastPath, p *Partition, now timing.Time, reads *object.ReadSet) bool {
 	r := request.CallOf(&f.request)
 	r.NeedMemory()
 	r.Op, r.Write, r.WriteLevel, r.Taken.Path = w.op, true, fastLevel(), route.Quorum
@@ -128,7 +128,7 @@ func (w *fastWrite) evaluate(en *local.Env, r *request.Call, reads *object.ReadS
 	return true
 }
 
-func (w *fastWrite) offer(f *FastPath, p *Partition, now Time, try request.Try) {
+func (w *fastWrite) offer(f *FastPath, p *Partition, now timing.Time, try request.Try) {
 	en, m := &p.en, &w.sent
 	w.fastEntry = fastEntry{op: w, id: en.Out.NextID(), due: timing.GroupStart(w.deadline)}
 	m.Header = en.Out.Header(w.id, timing.Budget(w.deadline-now))
@@ -137,7 +137,7 @@ func (w *fastWrite) offer(f *FastPath, p *Partition, now Time, try request.Try) 
 	p.dispatch.begun++
 	p.fast.add(&w.fastEntry)
 	for _, id := range en.Place.IDs[1:] {
-		f.Driver.Send(Envelope{To: id, Message: m})
+		f.Driver.Send(local.Envelope{To: id, Message: m})
 	}
 }
 
@@ -199,7 +199,7 @@ func (w *fastWrite) recycle(f *FastPath) {
 func (w *fastWrite) reply(f *FastPath, p *Partition) {
 	w.answer.Body = request.Conclude(w.answerRoom[:0], w.op)
 	w.answer.Header = p.en.Out.Reply(&w.forward.Header)
-	f.Driver.Send(Envelope{To: w.from, Message: &w.answer})
+	f.Driver.Send(local.Envelope{To: w.from, Message: &w.answer})
 }
 
 func (w *fastWrite) promote(p *Partition) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
@@ -17,9 +18,9 @@ import (
 type forwarder struct{ *dispatcher }
 
 // forward hands an operation to the node that is to run it.
-func (fw *forwarder) forward(now Time, r *request.Call, to object.NodeID) {
+func (fw *forwarder) forward(now timing.Time, r *request.Call, to object.NodeID) {
 	if r.StaysHere() {
-		fw.ops.Refuse(r, ErrNotForwardable)
+		fw.ops.Refuse(r, request.ErrNotForwardable)
 		return
 	}
 	fw.Stats.Passed++
@@ -28,13 +29,13 @@ func (fw *forwarder) forward(now Time, r *request.Call, to object.NodeID) {
 	if r.From.Node == 0 {
 		reads := r.Op.Reads()
 		op.Flush = reads.Flush != 0
-		fw.ops.Extend(op, Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
+		fw.ops.Extend(op, timing.Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
 	}
 	fw.ops.List(op)
 	fw.forwardTo(now, op, to)
 }
 
-func (fw *forwarder) forwardTo(now Time, op *inflight.Op, to object.NodeID) {
+func (fw *forwarder) forwardTo(now timing.Time, op *inflight.Op, to object.NodeID) {
 	r := op.Req
 	op.Forward.NoteNode(to, fw.Place.Ring)
 	m := &wire.Forward{Header: fw.Out.Header(op.ID, op.Budget(now))}
@@ -72,7 +73,7 @@ func sloppyBits(r *request.Call) (bits uint8) {
 }
 
 // receiveForward runs an operation for a peer.
-func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forward, parsed *parsedForward) {
+func (fw *forwarder) receiveForward(now timing.Time, from object.NodeID, m *wire.Forward, parsed *parsedForward) {
 	if m.Limit != 0 && fw.Host.Now() > m.Limit {
 		fw.Out.Reject(from, m, wire.StatusExpired)
 		return
@@ -90,26 +91,26 @@ func (fw *forwarder) receiveForward(now Time, from object.NodeID, m *wire.Forwar
 		fw.Out.Reject(from, m, wire.StatusUnable)
 		return
 	}
-	fw.dispatcher.begin(now, fw.accept(from, m, op, now+Time(m.Budget)*Millisecond))
+	fw.dispatcher.begin(now, fw.accept(from, m, op, now+timing.Time(m.Budget)*timing.Millisecond))
 }
 
 // accept returns the request for a peer's operation.
-func (fw *forwarder) accept(from object.NodeID, m *wire.Forward, op Op, deadline Time) *request.Call {
+func (fw *forwarder) accept(from object.NodeID, m *wire.Forward, op request.Op, deadline timing.Time) *request.Call {
 	r := forwardedCall(from, m, op)
 	r.Deadline, r.Memory = deadline, fw.ops.TakeSpare()
 	return r
 }
 
 // forwardedCall is accept without the deadline and the memory, so it needs no step.
-func forwardedCall(from object.NodeID, m *wire.Forward, op Op) *request.Call {
-	r := request.CallOf(new(Request))
+func forwardedCall(from object.NodeID, m *wire.Forward, op request.Op) *request.Call {
+	r := request.CallOf(new(request.Request))
 	describeForwarded(r.Request, m, op)
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
 	return r
 }
 
 // describeForwarded sets the operation and the levels of a peer's request.
-func describeForwarded(r *Request, m *wire.Forward, op Op) {
+func describeForwarded(r *request.Request, m *wire.Forward, op request.Op) {
 	r.Op, r.Slot, r.Write, r.Bytes, r.ReadsLong = op, m.Slot, m.Write, len(m.Body), op.Needs().Long != nil
 	r.ReadLevel = quorum.Choice{Level: quorum.Level(m.ReadLevel), Sloppy: m.Sloppy&sloppyRead != 0}
 	r.WriteLevel = quorum.Choice{Level: quorum.Level(m.WriteLevel), Sloppy: m.Sloppy&sloppyWrite != 0}
@@ -120,7 +121,7 @@ func count(c wire.Count) quorum.Count {
 }
 
 // ReceiveForwardReply answers the client of an operation that ran elsewhere.
-func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.ForwardReply) {
+func (fw *forwarder) ReceiveForwardReply(now timing.Time, from object.NodeID, m *wire.ForwardReply) {
 	op := fw.ops.Find(m.ID)
 	if op == nil || op.Phase != inflight.Forwarding || m.Asker != fw.Opts.Inc || !slices.Contains(op.Forward.Tried, from) {
 		return
@@ -147,13 +148,13 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 	case wire.StatusUnavailable:
 		err = &quorum.UnavailableError{Count: count(m.Count)}
 	case wire.StatusOverloaded:
-		err = ErrOverloaded
+		err = request.ErrOverloaded
 	case wire.StatusTimeout:
 		timeout := op.TimeoutError()
 		timeout.Acks, err = count(m.Count), timeout
 	case wire.StatusExpired:
 		if op.Forward.Limit == 0 { // a read has met that node's ceiling, which the next try raises
-			err = ErrClockCeiling
+			err = request.ErrClockCeiling
 			break
 		}
 		if op.Delayed && now < op.Deadline() || fw.ops.WaitsForBusy(now, op) {
@@ -166,13 +167,13 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 			fw.dispatcher.BeginAgain(now, op) // that node's clock was ahead, and this node's has followed it now
 			return
 		}
-		err = &TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.Place.Replicas)}, Progress: NotStarted}
+		err = &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: len(fw.Place.Replicas)}, Progress: request.NotStarted}
 	case wire.StatusUnable, wire.StatusUnreachable:
 		if from != op.Forward.Tried[len(op.Forward.Tried)-1] {
 			return // a repeated refusal: the next owner may be running the operation
 		}
 		if len(m.Body) > 0 {
-			fw.refusedByStore(op, from, &RemoteError{Text: string(m.Body)})
+			fw.refusedByStore(op, from, &request.RemoteError{Text: string(m.Body)})
 		} else {
 			fw.refusedByOwner(now, op, m.Status)
 		}
@@ -188,14 +189,14 @@ func (fw *forwarder) ReceiveForwardReply(now Time, from object.NodeID, m *wire.F
 		fw.dispatcher.unavailable(r)
 		return
 	default:
-		err = &RemoteError{Text: string(m.Body)}
+		err = &request.RemoteError{Text: string(m.Body)}
 	}
 	fw.ops.Detach(op)
 	fw.ops.Answer(r, err, 0)
 }
 
 // stopAwaiting gives a forward up if a message that was refused for its clock is its reply.
-func (fw *forwarder) stopAwaiting(now Time, from object.NodeID, m wire.Message) {
+func (fw *forwarder) stopAwaiting(now timing.Time, from object.NodeID, m wire.Message) {
 	reply, ok := m.(*wire.ForwardReply)
 	if !ok || reply.Asker != fw.Opts.Inc {
 		return
@@ -207,7 +208,7 @@ func (fw *forwarder) stopAwaiting(now Time, from object.NodeID, m wire.Message) 
 
 // forwardLost is for an operation whose node was found dead before it answered. A read goes to another; of a write nobody knows
 // whether it ran.
-func (fw *forwarder) forwardLost(now Time, op *inflight.Op) {
+func (fw *forwarder) forwardLost(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	if r.Write {
 		fw.ops.Timeout(op)
@@ -224,7 +225,7 @@ func (fw *forwarder) forwardLost(now Time, op *inflight.Op) {
 // with the short limit. Any other write keeps waiting, because it has no recovery, or one that takes longer than most pauses.
 //
 // Only the first try is withdrawn. Otherwise a transaction that makes each primary late would never end.
-func (fw *forwarder) withdraw(now Time, op *inflight.Op) {
+func (fw *forwarder) withdraw(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	repeatable := op.Forward.Repeatable && !r.Repeats() || fw.hadShortLimit(op)
 	recovered := repeatable && r.Recovers && fw.Place.NeedsPermission(r) && txn.MajorityMeets(r.WriteLevel.Level)
@@ -238,7 +239,7 @@ func (fw *forwarder) withdraw(now Time, op *inflight.Op) {
 }
 
 // forwardToNext forwards an operation to the first live owner that was not asked yet; false when there is none.
-func (fw *forwarder) forwardToNext(now Time, op *inflight.Op) bool {
+func (fw *forwarder) forwardToNext(now timing.Time, op *inflight.Op) bool {
 	for i, id := range fw.Place.IDs[:fw.Place.Lead] {
 		if i != fw.Place.Self && fw.Host.Alive(id) && !op.WasAsked(id) {
 			fw.forwardTo(now, op, id)
@@ -250,7 +251,7 @@ func (fw *forwarder) forwardToNext(now Time, op *inflight.Op) bool {
 
 // setLimit names a write that is being forwarded, and sets its limit. If its node would wait for the limit after a failure, the write has half
 // of its time to get a stamp: storing it and replying take as many messages as forwarding and gathering do.
-func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time) {
+func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit timing.Time) {
 	ms, own := int64(m.Budget), wire.Origin{Node: en.Opts.ID, Inc: m.Asker, ID: m.ID}
 	switch o := r.Op.Needs().Recovery; {
 	case r.From.Node != 0: // this node passes on another node's write
@@ -258,17 +259,17 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit Time)
 	case r.Repeat != nil:
 		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
 	case (r.InRegister() || isBlindAtMajority(r, en)) && en.Repeatable():
-		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/Millisecond)
+		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/timing.Millisecond)
 	case o != nil && o.WantsReceipt() && getsShortLimit(r, en):
-		m.Origin, ms = own, min(ms/2, int64(shortLimit/Millisecond))
+		m.Origin, ms = own, min(ms/2, int64(shortLimit/timing.Millisecond))
 	case r.InRegister() || o != nil && o.WantsReceipt():
-		m.Origin, ms = own, ms/2+int64(r.Slack/Millisecond)
+		m.Origin, ms = own, ms/2+int64(r.Slack/timing.Millisecond)
 	}
 	m.Limit = m.HLC.Add(ms).EndOfMilli()
 	if r.From.Origin.Node != 0 {
 		m.Limit = min(m.Limit, r.From.Limit)
 	}
-	return Time(ms) * Millisecond
+	return timing.Time(ms) * timing.Millisecond
 }
 
 // isBlindAtMajority reports whether a plain write will run as a tentative write or as a transaction.
@@ -277,7 +278,7 @@ func isBlindAtMajority(r *request.Call, en *local.Env) bool {
 }
 
 // shortLimit is the time to get a stamp for a small write, while forwards arrive promptly. Its recovery can then begin that early.
-const shortLimit = 60 * Millisecond
+const shortLimit = 60 * timing.Millisecond
 
 func getsShortLimit(r *request.Call, en *local.Env) bool {
 	if !r.Recovers || r.InRegister() || r.Slack != 0 || r.Bytes > maxFastBytes || en.Opts.Forwards == nil {
@@ -293,7 +294,7 @@ func (fw *forwarder) hadShortLimit(op *inflight.Op) bool {
 }
 
 // relays sends a transaction or a flush around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.
-func (fw *forwarder) relays(now Time, r *request.Call, first int) bool {
+func (fw *forwarder) relays(now timing.Time, r *request.Call, first int) bool {
 	tx := &fw.txns
 	switch {
 	case !r.AtLeader() || first < 0:
@@ -335,7 +336,7 @@ func leadsNowhere(s wire.Status) bool {
 // An owner whose own rows are damaged or unreachable lets another owner run the operation: nothing was stored, and a quorum of the others can answer.
 
 // refuseHere answers with an error of an operation of which nothing was stored, unless another owner may run it.
-func (fw *forwarder) refuseHere(now Time, r *request.Call, err error) {
+func (fw *forwarder) refuseHere(now timing.Time, r *request.Call, err error) {
 	if !fw.passesOn(r, err) {
 		fw.ops.Refuse(r, err)
 		return
@@ -388,7 +389,7 @@ func (fw *forwarder) refusedByStore(op *inflight.Op, owner object.NodeID, err er
 }
 
 // refusedByOwner goes on with a forwarded operation whose rows an owner cannot read.
-func (fw *forwarder) refusedByOwner(now Time, op *inflight.Op, s wire.Status) {
+func (fw *forwarder) refusedByOwner(now timing.Time, op *inflight.Op, s wire.Status) {
 	r := op.Req
 	r.StandsIn = r.StandsIn || s == wire.StatusUnreachable
 	passed := fw.tryNext(now, op)
@@ -405,7 +406,7 @@ func (fw *forwarder) refusedByOwner(now Time, op *inflight.Op, s wire.Status) {
 
 // tryNext gives a forwarded operation to a replica that was not asked yet, which may be this node. It returns false if no replica is left.
 // The tries are limited, because replicas that disagree about the primary could pass an operation back and forth for ever.
-func (fw *forwarder) tryNext(now Time, op *inflight.Op) bool {
+func (fw *forwarder) tryNext(now timing.Time, op *inflight.Op) bool {
 	r := op.Req
 	if r.Passes++; r.Passes > 2*len(fw.Place.IDs) {
 		return false

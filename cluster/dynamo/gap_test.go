@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/testseed"
@@ -31,7 +32,7 @@ func opNames(also ...object.ElementRef) *trialOp {
 
 // withGap returns three replicas of a hash with the fields 000 and 299, and tombstones between them.
 func withGap(t *testing.T) *trial {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1, RepairOneIn: 1})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, RepairOneIn: 1})
 	for _, length := range []int{10, 0} {
 		for i := range 300 {
 			if length > 0 || i%299 != 0 {
@@ -98,7 +99,7 @@ func TestRunOverAGap(t *testing.T) {
 
 // The first run of a node over a long gap loads few tombstones. It still learns what has changed in the gap and behind it.
 func TestFirstRunOverALongGap(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1, MinGap: 1})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, MinGap: 1})
 	for _, length := range []int{10, 0} {
 		for i := range 300 {
 			if length > 0 || i < 298 {
@@ -130,7 +131,7 @@ func TestFirstRunOverALongGap(t *testing.T) {
 func TestGapsOfReplicasAgainstATwin(t *testing.T) {
 	for seed := range testseed.Sample(30) {
 		rnd := rand.New(rand.NewPCG(seed, 33))
-		c := newTrial(t, 3, 3, Limits{PackBytes: 1, MinGap: 1 + int(seed%2)})
+		c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, MinGap: 1 + int(seed%2)})
 		var twin []string
 		for step := range 150 {
 			field, length := fmt.Sprintf("%02d", rnd.IntN(20)), 10*(rnd.IntN(3)/2)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -28,7 +30,7 @@ func (c *trial) third(dead bool) {
 // TestHintWindow: a node that has taken no hints for as long as the window gets no more of them, and once it has taken those that
 // there are it gets new ones.
 func TestHintWindow(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{HintWindow: 100 * Millisecond})
+	c := newTrial(t, 3, 3, local.Limits{HintWindow: 100 * timing.Millisecond})
 	a := c.node(1)
 	c.third(true)
 	set := func(key string) {
@@ -66,7 +68,7 @@ func TestHintWindow(t *testing.T) {
 // TestHintBytes: where there is no room for hints they are dropped, but for those that an ack would count: these are refused, so
 // that the write gets no answer that promises them.
 func TestHintBytes(t *testing.T) {
-	c := newTrial(t, 5, 3, Limits{})
+	c := newTrial(t, 5, 3, local.Limits{})
 	a, d := c.node(1), c.node(4)
 	c.third(true)
 	for _, n := range c.nodes {
@@ -117,7 +119,7 @@ func TestHintBytes(t *testing.T) {
 
 // TestCountedHintOutlivesTheWindow: past the window a hint that an ack counts is kept all the same.
 func TestCountedHintOutlivesTheWindow(t *testing.T) {
-	c := newTrial(t, 5, 3, Limits{HintWindow: 100 * Millisecond})
+	c := newTrial(t, 5, 3, local.Limits{HintWindow: 100 * timing.Millisecond})
 	a, d := c.node(1), c.node(4)
 	c.third(true)
 	for _, n := range c.nodes {
@@ -141,7 +143,7 @@ func TestCountedHintOutlivesTheWindow(t *testing.T) {
 // Hints are a backlog only if their node was down, and until they are delivered.
 func TestBacklog(t *testing.T) {
 	for _, down := range []bool{false, true} {
-		c := newTrial(t, 3, 3, Limits{})
+		c := newTrial(t, 3, 3, local.Limits{})
 		a := c.node(1)
 		c.third(down)
 		r := c.write(a, opSet("k", "v"))

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/rows/journal"
 	"github.com/rondokv/rondo/datatype/object"
@@ -167,7 +168,7 @@ func TestClearComesWithElements(t *testing.T) {
 	s.do("advance 200s", "round a spread")
 	c := s.nodes[2]
 	for c.asked = nil; c.asked == nil; s.mends() {
-		s.forward(Millisecond)
+		s.forward(timing.Millisecond)
 	}
 	s.plant(s.nodes[0], "h", &object.KeyState{Row: object.KeyRow{Tombstone: s.stamp()}})
 	s.do("round a", "c: HGET h f ONE", "expect #3 nil")
@@ -249,7 +250,7 @@ func TestRepairResumes(t *testing.T) {
 	s.do("round a spread", "full c")
 	for range 50 {
 		s.mends()
-		s.forward(20 * Millisecond)
+		s.forward(20 * timing.Millisecond)
 	}
 	s.do("expect k0=nil at c", "room c", "round a", "round a")
 	s.expectStored(20, 0)

@@ -26,7 +26,7 @@ func TestGatherLevel(t *testing.T) {
 		{"ONE is a majority of one of the lists", 1, 3, quorum.One, quorum.One, quorum.Quorum},
 	} {
 		pl := plain{&dispatcher{Env: &local.Env{Place: local.Placement{Lead: c.least, Other: uint8(c.most)}}}}
-		if got := pl.gatherLevel(request.CallOf(&Request{ReadLevel: level(c.read), WriteLevel: level(c.write)})); got != level(c.want) {
+		if got := pl.gatherLevel(request.CallOf(&request.Request{ReadLevel: level(c.read), WriteLevel: level(c.write)})); got != level(c.want) {
 			t.Errorf("%s: looks at %v", c.name, got)
 		}
 	}

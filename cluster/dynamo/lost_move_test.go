@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/testseed"
 )
@@ -38,7 +39,7 @@ func TestLossLosesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range 100 {
-				s.forward(100 * Millisecond)
+				s.forward(100 * timing.Millisecond)
 				s.mends()
 			}
 			for _, a := range s.nodes {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -25,7 +26,7 @@ func (s scene) loseSpans(a *actor, spans ...object.Span) {
 // heal lets the nodes copy until a time has passed.
 func (s scene) heal(ms int) {
 	for range ms / 10 {
-		s.forward(10 * Millisecond)
+		s.forward(10 * timing.Millisecond)
 		s.mends()
 	}
 }

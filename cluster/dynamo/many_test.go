@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -27,7 +29,7 @@ func countWithOneBehind(t *testing.T, dead object.NodeID, heard int) {
 		if asker == dead {
 			continue
 		}
-		c := newTrial(t, 3, 3, Limits{PackBytes: 1, TellRecent: 10})
+		c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, TellRecent: 10})
 		const fields = 900 // nobody remembers so many changes
 		for i := range fields {
 			c.write(c.node(1), opField("h", fmt.Sprint(i), 1))
@@ -89,7 +91,7 @@ func TestNumberWithReplicasThatStayBehind(t *testing.T) {
 
 // TestNumberDuringAJoin: b is dead and c is far behind. The last reply comes from d, which has not begun to copy. Then a waits no longer.
 func TestNumberDuringAJoin(t *testing.T) {
-	c := newTrial(t, 4, 3, Limits{PackBytes: 1, TellRecent: 10})
+	c := newTrial(t, 4, 3, local.Limits{PackBytes: 1, TellRecent: 10})
 	for i := range 900 {
 		c.write(c.node(1), opField("h", fmt.Sprint(i), 1))
 		if i < 50 {
@@ -130,9 +132,9 @@ func ringWithJoin(t *testing.T) *ring.Ring {
 }
 
 // countAheadOfReplicas lets a begin to count 900 fields. After the first 50, each of the others has received only every second field.
-func countAheadOfReplicas(t *testing.T) (*trial, *Request) {
+func countAheadOfReplicas(t *testing.T) (*trial, *request.Request) {
 	t.Helper()
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1, TellRecent: 10})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, TellRecent: 10})
 	var late []parcel
 	for i := range 900 {
 		o := opField("h", fmt.Sprint(i), 1)

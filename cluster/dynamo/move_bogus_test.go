@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/cluster/wire/audit"
 	"github.com/rondokv/rondo/datatype/object"
@@ -40,7 +41,7 @@ func TestBogusMoves(t *testing.T) {
 			case 0:
 				s.step(a, "moves", func(p *Partition) { p.Move(s.now) })
 			case 1:
-				s.forward(Time(r.IntN(700)) * Millisecond)
+				s.forward(timing.Time(r.IntN(700)) * timing.Millisecond)
 			case 2:
 				if len(s.held) > 0 {
 					s.queue = append(s.queue, s.held[0])

@@ -1,6 +1,7 @@
 package dynamo
 
 import (
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -10,7 +11,7 @@ import (
 
 // StepSlot is a step that does step i of a MultiStep, and fills its result. Refused may still clear the result. It counts only once the
 // batches up to Applied are durable.
-func (p *Partition) StepSlot(now Time, m *wire.MultiStep, i int, result *wire.SlotResult) {
+func (p *Partition) StepSlot(now timing.Time, m *wire.MultiStep, i int, result *wire.SlotResult) {
 	p.beginStep()
 	en, s, tx := &p.en, &m.Steps[i], &p.dispatch.txns
 	if en.Host.Observe(m.HLC) != nil || !p.replica().takesSteps(m) {
@@ -46,7 +47,7 @@ func (p *Partition) StepSlot(now Time, m *wire.MultiStep, i int, result *wire.Sl
 }
 
 // DropSlot is a step that does a drop of a MultiStep.
-func (p *Partition) DropSlot(now Time, d wire.SlotDrop) {
+func (p *Partition) DropSlot(now timing.Time, d wire.SlotDrop) {
 	p.beginStep()
 	p.dispatch.txns.DropStored(now, d.Attempt, d.Slot)
 	p.doWork(now)

@@ -1,6 +1,10 @@
 package dynamo
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/rondokv/rondo/cluster/clock/timing"
+)
 
 // Pace decides, for all partitions of a node together, when a read asks more replicas than it needs because one is late: a Host
 // can be made with it. It is not safe for concurrent use.
@@ -15,8 +19,8 @@ type Pace struct {
 	spent  int // tenths of a question, below the full budget
 	counts [paceBuckets]uint32
 	total  uint32
-	news   int  // answers since slow was found out
-	slow   Time // what 99 of 100 answers took at most; 0: not known yet
+	news   int         // answers since slow was found out
+	slow   timing.Time // what 99 of 100 answers took at most; 0: not known yet
 }
 
 const (
@@ -29,16 +33,16 @@ const (
 )
 
 // ReadsBegin tells of reads that ask other nodes. It returns what 99 of 100 answers took at most, 0 while that is not known.
-func (p *Pace) ReadsBegin(reads int) Time {
+func (p *Pace) ReadsBegin(reads int) timing.Time {
 	p.spent = max(0, p.spent-reads)
 	return p.slow
 }
 
 // ReadBegins is ReadsBegin for one read.
-func (p *Pace) ReadBegins() Time { return p.ReadsBegin(1) }
+func (p *Pace) ReadBegins() timing.Time { return p.ReadsBegin(1) }
 
 // ReadTook tells how long the answer of a replica took.
-func (p *Pace) ReadTook(t Time) {
+func (p *Pace) ReadTook(t timing.Time) {
 	p.counts[paceBucket(t)]++
 	p.total++
 	if p.news++; p.news < paceWindow {
@@ -63,7 +67,7 @@ func (p *Pace) Hedge(questions int) bool {
 	return true
 }
 
-func (p *Pace) ninetyNinth() Time {
+func (p *Pace) ninetyNinth() timing.Time {
 	above := p.total / 100
 	for i := paceBuckets - 1; i > 0; i-- {
 		if p.counts[i] > above {
@@ -75,7 +79,7 @@ func (p *Pace) ninetyNinth() Time {
 }
 
 // paceBucket returns in which bucket a time is counted: two for each power of two of microseconds.
-func paceBucket(t Time) int {
+func paceBucket(t timing.Time) int {
 	us := uint64(max(t, 0)) / 1000
 	if us < 2 {
 		return 0
@@ -85,10 +89,10 @@ func paceBucket(t Time) int {
 }
 
 // paceBound returns the time below which a bucket's are.
-func paceBound(bucket int) Time {
+func paceBound(bucket int) timing.Time {
 	if bucket == 0 {
 		return 2000
 	}
-	n, half := uint((bucket-1)/2)+1, Time((bucket-1)%2)
+	n, half := uint((bucket-1)/2)+1, timing.Time((bucket-1)%2)
 	return (1<<n + (half+1)<<(n-1)) * 1000
 }

@@ -1,10 +1,14 @@
 package dynamo
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/clock/timing"
+)
 
 // TestPaceBuckets: every time is below the bound of its bucket and not below that of the one before.
 func TestPaceBuckets(t *testing.T) {
-	for us := Time(0); us < 100_000; us++ {
+	for us := timing.Time(0); us < 100_000; us++ {
 		at := us * 1000
 		b := paceBucket(at)
 		if at >= paceBound(b) || b > 0 && at < paceBound(b-1) {
@@ -19,7 +23,7 @@ func TestPaceSlow(t *testing.T) {
 	if p.ReadBegins() != 0 {
 		t.Fatal("slow is known before any answer")
 	}
-	answers := func(n int, usual, rare Time) {
+	answers := func(n int, usual, rare timing.Time) {
 		for i := range n {
 			took := usual
 			if i%200 == 0 {
@@ -28,16 +32,16 @@ func TestPaceSlow(t *testing.T) {
 			p.ReadTook(took)
 		}
 	}
-	answers(paceWindow, Millisecond, 100*Millisecond)
-	if s := p.ReadBegins(); s < Millisecond || s > 2*Millisecond {
+	answers(paceWindow, timing.Millisecond, 100*timing.Millisecond)
+	if s := p.ReadBegins(); s < timing.Millisecond || s > 2*timing.Millisecond {
 		t.Errorf("slow is %d us", s/1000)
 	}
-	answers(8*paceWindow, 4*Millisecond, 4*Millisecond)
-	if s := p.ReadBegins(); s < 4*Millisecond || s > 8*Millisecond {
+	answers(8*paceWindow, 4*timing.Millisecond, 4*timing.Millisecond)
+	if s := p.ReadBegins(); s < 4*timing.Millisecond || s > 8*timing.Millisecond {
 		t.Errorf("slow is %d us after answers became slower", s/1000)
 	}
-	answers(12*paceWindow, Millisecond, Millisecond)
-	if s := p.ReadBegins(); s > 2*Millisecond {
+	answers(12*paceWindow, timing.Millisecond, timing.Millisecond)
+	if s := p.ReadBegins(); s > 2*timing.Millisecond {
 		t.Errorf("slow is %d us after answers became faster", s/1000)
 	}
 }

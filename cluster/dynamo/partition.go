@@ -60,7 +60,7 @@ func (t *transactions) need() *txn.Transactions {
 // NewPartition returns the core of a partition. REQUIRES: the host's rows are those that were durable when the node last
 // stopped. opts may be shared by partitions and must not change; limits that it leaves open get their defaults. If NextTimer says that a
 // tick is due, the driver steps Tick before any operation.
-func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) (*Partition, error) {
+func NewPartition(host local.Host, number ring.Partition, r *ring.Ring, opts *local.Options) (*Partition, error) {
 	p := NewClosedPartition(host, number, r, opts)
 	if err := p.Open(); err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func NewPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options)
 }
 
 // NewClosedPartition is like NewPartition, but reads nothing. The driver calls Open before the first step.
-func NewClosedPartition(host Host, number ring.Partition, r *ring.Ring, opts *Options) *Partition {
+func NewClosedPartition(host local.Host, number ring.Partition, r *ring.Ring, opts *local.Options) *Partition {
 	p := new(Partition)
 	en := &p.en
 	en.Init(host, opts, number, r, local.Hooks{Contended: p.dispatch.ops.All.Spare, LoadRegister: p.voter.Load})
@@ -127,7 +127,7 @@ func (p *Partition) Holds() bool {
 }
 
 // Stats returns what the partition has counted.
-func (p *Partition) Stats() Stats {
+func (p *Partition) Stats() local.Stats {
 	s := p.en.Stats
 	s.Operations = p.dispatch.begun
 	if len(p.en.OutOfSync.Nodes) > 0 {

@@ -45,14 +45,14 @@ const (
 	permissionRefused = 2
 
 	// deferFor is how long a refused node forwards operations to the primary before it asks again.
-	deferFor = 50 * Millisecond
+	deferFor = 50 * timing.Millisecond
 	// askAgainAfter is how long an answer is awaited before the question is first repeated.
-	askAgainAfter = 50 * Millisecond
+	askAgainAfter = 50 * timing.Millisecond
 	// permissionTimeout is longer than it takes to find a silent node dead, which ends the wait. So it passes only when a node
 	// is up and never answers.
-	permissionTimeout = 2000 * Millisecond
+	permissionTimeout = 2000 * timing.Millisecond
 	// yieldFor is how long a node whose store has refused an operation leaves the writes to the owner that has taken over.
-	yieldFor = 1000 * Millisecond
+	yieldFor = 1000 * timing.Millisecond
 )
 
 // PermissionOf returns the partition that such a question or its answer is for, false for any other message.
@@ -91,16 +91,16 @@ type contest struct {
 	questions uint64 // asked so far
 
 	// While questions are open:
-	since Time // when the first was sent
-	again Time // when they are repeated: a connection may have broken. It also paces AskAgain
-	until Time // when they are given up; 0: none is open
+	since timing.Time // when the first was sent
+	again timing.Time // when they are repeated: a connection may have broken. It also paces AskAgain
+	until timing.Time // when they are given up; 0: none is open
 
 	timesBypassed uint64     // how often another owner may have run writes without this node's permission
 	losses        uint64     // how often this node has lost a permission
 	deferred      []deferred // the owners that get permission once this node's writes have ended
 
 	primary      object.NodeID // the owner that refused permission, since it is the primary
-	primaryUntil Time          // until when operations are forwarded to it
+	primaryUntil timing.Time   // until when operations are forwarded to it
 
 	refusal      error      // of this node's store, for a client's operation
 	refusalUntil object.HLC // until when this node does not ask for permission, since its store would refuse again
@@ -183,7 +183,7 @@ func (pm *permission) storeRefused(err error) {
 		return
 	}
 	pm.contested()
-	pm.refusal, pm.refusalUntil = err, pm.Host.Now().Add(int64(yieldFor/Millisecond))
+	pm.refusal, pm.refusalUntil = err, pm.Host.Now().Add(int64(yieldFor/timing.Millisecond))
 }
 
 // yields reports whether a request gets the store's last refusal without a try. The try would take the permission from another owner, and
@@ -235,7 +235,7 @@ func (pm *permission) ringChanged(before *local.Placement) {
 }
 
 // ask makes sure that every reachable owner whose permission is missing has an open question.
-func (pm *permission) ask(now Time) {
+func (pm *permission) ask(now timing.Time) {
 	switch {
 	case !pm.awaitsSome():
 		pm.AskAgain(now)
@@ -247,7 +247,7 @@ func (pm *permission) ask(now Time) {
 }
 
 // AskAgain repeats the questions that no write waits for, if one of their owners seems to be alive.
-func (pm *permission) AskAgain(now Time) {
+func (pm *permission) AskAgain(now timing.Time) {
 	due := pm.contest != nil && !pm.Asking() && now >= pm.again
 	if due && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.Host.Alive(m.node) }) {
 		pm.askPermissions(now)
@@ -255,14 +255,14 @@ func (pm *permission) AskAgain(now Time) {
 }
 
 // beginAsking opens the questions for the missing permissions.
-func (pm *permission) beginAsking(now Time) {
+func (pm *permission) beginAsking(now timing.Time) {
 	pm.contested().since = now
 	pm.until = now + permissionTimeout
 	pm.askPermissions(now)
 }
 
 // askPermissions asks every owner whose permission is missing.
-func (pm *permission) askPermissions(now Time) {
+func (pm *permission) askPermissions(now timing.Time) {
 	pm.again = now + timing.RepeatPause(askAgainAfter, now-pm.since)
 	pm.wake()
 	budget := timing.Budget(max(pm.until, pm.again) - now)
@@ -285,7 +285,7 @@ func (pm *permission) wake() {
 }
 
 // tick repeats questions that are not answered, and in the end stops waiting for the owners that do not answer.
-func (pm *permission) tick(now Time) {
+func (pm *permission) tick(now timing.Time) {
 	switch {
 	case !pm.Asking():
 	case pm.until <= now && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.BusyUntil(m.node) > now }):
@@ -305,7 +305,7 @@ func (pm *permission) tick(now Time) {
 }
 
 // receive answers an owner that asks for permission, or that has bypassed this node.
-func (pm *permission) receive(now Time, from object.NodeID, m *wire.Ask) {
+func (pm *permission) receive(now timing.Time, from object.NodeID, m *wire.Ask) {
 	pm.contested()
 	switch {
 	case len(m.Body) > 0 && m.Body[0]&permissionBypassed != 0:
@@ -355,7 +355,7 @@ func (pm *permission) answer(to object.NodeID, h *wire.Header, verdict byte) {
 }
 
 // receiveAnswer takes the answer of an owner that was asked.
-func (pm *permission) receiveAnswer(now Time, from object.NodeID, m *wire.Answer) {
+func (pm *permission) receiveAnswer(now timing.Time, from object.NodeID, m *wire.Answer) {
 	if pm.contest == nil || m.Asker != pm.Opts.Inc {
 		return
 	}

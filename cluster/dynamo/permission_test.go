@@ -3,13 +3,14 @@ package dynamo
 import (
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 // linked returns what leaves of what a step sends: in these tests there is no link to a node that is taken for dead, and so nobody waits for
 // its permission. With unasked, the first two nodes cannot ask each other either, so both can run writes behind a fence.
-func linked(host Host, p *Partition, r *Ready, unasked bool) (messages []Envelope) {
+func linked(host local.Host, p *Partition, r *Ready, unasked bool) (messages []local.Envelope) {
 	for _, e := range r.Messages {
 		rivals := unasked && p.en.Opts.ID <= 2 && e.To <= 2
 		if e.Message.Kind() == wire.KindAsk && (rivals || !host.Alive(e.To)) {

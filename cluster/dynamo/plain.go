@@ -3,6 +3,7 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
@@ -18,7 +19,7 @@ import (
 type plain struct{ *dispatcher }
 
 // read runs an operation that writes nothing.
-func (pl plain) read(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
+func (pl plain) read(now timing.Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
 	if err := pl.gather(now, op, r.ReadLevel); err != nil {
 		pl.dispatcher.Drop(now, op, err)
@@ -26,7 +27,7 @@ func (pl plain) read(now Time, r *request.Call, reads *object.ReadSet, from loca
 }
 
 // write runs an operation that may write, at the primary or at a fallback.
-func (pl plain) write(now Time, r *request.Call, reads *object.ReadSet, from local.Source) {
+func (pl plain) write(now timing.Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
 	op.Blind, op.Flush, op.Gather.Bypasses = reads.Blind, reads.Flush != 0, pl.permission.Bypasses()
 	if err := pl.beginWrite(now, op); err != nil {
@@ -45,7 +46,7 @@ func (pl plain) create(r *request.Call, reads *object.ReadSet, from local.Source
 
 // beginWrite makes sure that enough nodes are alive, and gathers what the operation looks at. The error says that nothing was
 // stored and that the operation is not under way.
-func (pl plain) beginWrite(now Time, op *inflight.Op) error {
+func (pl plain) beginWrite(now timing.Time, op *inflight.Op) error {
 	r := op.Req
 	pl.coord.JoinFallbacks(op)
 	if err := pl.ops.RequireNow(op, r.WriteLevel, true); err != nil {
@@ -99,7 +100,7 @@ func (pl plain) gatherLevel(r *request.Call) quorum.Choice {
 }
 
 // gather reads the replicas. The error says that the operation is not under way.
-func (pl plain) gather(now Time, op *inflight.Op, level quorum.Choice) error {
+func (pl plain) gather(now timing.Time, op *inflight.Op, level quorum.Choice) error {
 	if err := pl.coord.RequireGather(op, level); err != nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func (pl plain) gather(now Time, op *inflight.Op, level quorum.Choice) error {
 }
 
 // Execute implements inflight.Role.
-func (pl plain) Execute(now Time, op *inflight.Op) error {
+func (pl plain) Execute(now timing.Time, op *inflight.Op) error {
 	ended := pl.coord.EndIfStale(now, op, pl.permission.Bypasses())
 	switch {
 	case ended:
@@ -129,10 +130,10 @@ func (pl plain) Execute(now Time, op *inflight.Op) error {
 }
 
 // ReadMore implements inflight.Role.
-func (pl plain) ReadMore(now Time, op *inflight.Op) { pl.dispatcher.BeginAgain(now, op) }
+func (pl plain) ReadMore(now timing.Time, op *inflight.Op) { pl.dispatcher.BeginAgain(now, op) }
 
 // Locked implements inflight.Role. A replica that refuses a write may only have missed this node's latest version of the register.
-func (pl plain) Locked(now Time, op *inflight.Op) {
+func (pl plain) Locked(now timing.Time, op *inflight.Op) {
 	switch tx := pl.txns.need(); {
 	case op.Phase == inflight.Gathering && op.Flush:
 		tx.AwaitBallot(now, op)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -13,7 +15,7 @@ import (
 // compares digests that nobody filled in: zeros, or those of the operation that used the room before.
 func TestLateAnswersAreCompared(t *testing.T) {
 	t.Run("same", func(t *testing.T) {
-		c := newTrial(t, 3, 3, Limits{RepairOneIn: 1})
+		c := newTrial(t, 3, 3, local.Limits{RepairOneIn: 1})
 		a := c.node(1)
 		c.write(a, opSet("k", "v"))
 		c.deliver(anything)
@@ -26,7 +28,7 @@ func TestLateAnswersAreCompared(t *testing.T) {
 		}
 	})
 	t.Run("stale", func(t *testing.T) {
-		c := newTrial(t, 3, 3, Limits{RepairOneIn: 1})
+		c := newTrial(t, 3, 3, local.Limits{RepairOneIn: 1})
 		a, third := c.node(1), c.node(3)
 		c.write(a, opSet("k", "v"))
 		c.deliver(anything)
@@ -51,7 +53,7 @@ func TestLateAnswersAreCompared(t *testing.T) {
 // d keeps an old hint (v) for b. a misses APPEND x, which b and c acked. Now b is dead and c slow to answer: a's APPEND y gathers
 // own "v" and d's hint "v".
 func TestStrictWritesGatherStrictly(t *testing.T) {
-	c := newTrial(t, 5, 3, Limits{})
+	c := newTrial(t, 5, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
 	a.dead[2] = true
 	r := c.write(a, opSet("k", "v")) // d gets the hint for b
@@ -86,7 +88,7 @@ func TestStrictWritesGatherStrictly(t *testing.T) {
 // N=5, k=v everywhere. GETDEL at a looks: all the same. Then a FLUSHDB reaches a alone. GETDEL finds nothing, and answers nil
 // once a quorum acked the row of k: without the clear. Its coordinator is gone; others read v.
 func TestWriteBackOfADatabaseClear(t *testing.T) {
-	c := newTrial(t, 5, 5, Limits{})
+	c := newTrial(t, 5, 5, local.Limits{})
 	a := c.node(1)
 	c.write(a, opSet("k", "v"))
 	c.deliver(anything)
@@ -107,7 +109,7 @@ func TestWriteBackOfADatabaseClear(t *testing.T) {
 // N=5. a's value is at node 2 alone, of a write that timed out. MULTI at node 1 answers 1, its messages are lost; a read of 3, 4, 5
 // then answers nil.
 func TestReadPartOfAWriteAtOne(t *testing.T) {
-	c := newTrial(t, 5, 5, Limits{})
+	c := newTrial(t, 5, 5, local.Limits{})
 	a := c.node(1)
 	c.plant(c.node(2), 2, 0, opSet("a", "1"))
 	multi := &trialOp{name: "multi", read: object.ReadSet{Keys: keysOf("a", "b"), Ticks: 2}, eval: func(_ *object.Input, v *object.View, m *object.Mutation) string {
@@ -132,9 +134,9 @@ func TestReadPartOfAWriteAtOne(t *testing.T) {
 // a's clock is a second ahead. It asks b one millisecond before k expires and hears of it three milliseconds later: expired. A
 // read of b and c, who know a's clock as of the question, would show k. So the answer waits for a write-back, which brings b the time.
 func TestExpiredStaysExpired(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
-	at := int64((c.now + 1000*Millisecond) / Millisecond)
+	at := int64((c.now + 1000*timing.Millisecond) / timing.Millisecond)
 	for _, n := range c.nodes {
 		c.plant(n, 2, 0, &trialOp{name: "setex", read: object.ReadSet{Keys: keysOf("k"), Blind: true},
 			eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
@@ -142,11 +144,11 @@ func TestExpiredStaysExpired(t *testing.T) {
 				return "OK"
 			}})
 	}
-	a.skew = 1000 * Millisecond
-	c.now -= Millisecond
+	a.skew = 1000 * timing.Millisecond
+	c.now -= timing.Millisecond
 	r := c.begin(a, opGet("k"), false, strict, strict)
 	c.deliver(between(1, 2))
-	c.now += 3 * Millisecond
+	c.now += 3 * timing.Millisecond
 	c.deliver(amid(1, 2)) // the answer, and the write-back that tells b the time
 	if !r.Finished || r.Err != nil {
 		t.Fatal("the schedule does not fit")
@@ -160,7 +162,7 @@ func TestExpiredStaysExpired(t *testing.T) {
 // An operation that waits for the level that it read at must not wait for less than it writes at: READ TWO WRITE THREE
 // on seven replicas (neither is a majority).
 func TestWriteLevelIsNotLowered(t *testing.T) {
-	c := newTrial(t, 7, 7, Limits{})
+	c := newTrial(t, 7, 7, local.Limits{})
 	a := c.node(1)
 	c.plant(c.node(2), 2, 0, opSet("a", "1"))
 	multi := &trialOp{name: "multi", read: object.ReadSet{Keys: keysOf("a", "b"), Ticks: 2}, eval: func(_ *object.Input, v *object.View, m *object.Mutation) string {
@@ -178,7 +180,7 @@ func TestWriteLevelIsNotLowered(t *testing.T) {
 //
 // N=3, b is dead. a's value of k is on nobody else; MULTI GET k, SET j at a: d's hint acks. Then a read of b and c shows nothing.
 func TestStrictReadsAreAckedStrictly(t *testing.T) {
-	c := newTrial(t, 5, 3, Limits{})
+	c := newTrial(t, 5, 3, local.Limits{})
 	a, b, third := c.node(1), c.node(2), c.node(3)
 	c.plant(a, 2, 0, opSet("k", "1"))
 	a.dead[2] = true
@@ -202,9 +204,9 @@ func TestStrictReadsAreAckedStrictly(t *testing.T) {
 // As TestExpiredStaysExpired, of an operation that may write and finds the key expired: GETDEL answers nil and writes nothing. The replicas'
 // answers to the gather must not count as knowing the time at which it was evaluated.
 func TestExpiredForAWriterStaysExpired(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
-	at := int64((c.now + 1000*Millisecond) / Millisecond)
+	at := int64((c.now + 1000*timing.Millisecond) / timing.Millisecond)
 	for _, n := range c.nodes {
 		c.plant(n, 2, 0, &trialOp{name: "setex", read: object.ReadSet{Keys: keysOf("k"), Blind: true},
 			eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
@@ -212,11 +214,11 @@ func TestExpiredForAWriterStaysExpired(t *testing.T) {
 				return "OK"
 			}})
 	}
-	a.skew = 1000 * Millisecond
-	c.now -= Millisecond
+	a.skew = 1000 * timing.Millisecond
+	c.now -= timing.Millisecond
 	r := c.write(a, opGetDel("k"))
 	c.deliver(between(1, 2))
-	c.now += 3 * Millisecond
+	c.now += 3 * timing.Millisecond
 	c.deliver(amid(1, 2))
 	c.done(r, "nil")
 	if second := c.get(b, "k", 2, 3); second != "nil" {
@@ -227,7 +229,7 @@ func TestExpiredForAWriterStaysExpired(t *testing.T) {
 // What a coordinator merged is stored and sent only if its quorum lacks it. When both others answer before this node's own
 // rows are durable, a stale coordinator stays stale, and differs again at each read.
 func TestStaleCoordinatorIsRepaired(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{RepairOneIn: 1})
+	c := newTrial(t, 3, 3, local.Limits{RepairOneIn: 1})
 	a := c.node(1)
 	for _, id := range []object.NodeID{2, 3} {
 		c.plant(c.node(id), 2, 0, opSet("k", "v"))

@@ -31,22 +31,22 @@ type Ready struct {
 	Writes   []object.Write
 	Counts   []rows.Count // what Writes mean for the number of keys and their size
 	Clears   object.DBSet // the databases that Writes clear
-	Hints    []HintChange
+	Hints    []local.HintChange
 	Batch    uint64 // the number of the batch that Writes make; 0 when there are none
-	Messages []Envelope
-	Done     []*Request
+	Messages []local.Envelope
+	Done     []*request.Request
 	Events   []Event
-	Stored   []Storer // whose changes are among Writes for the first time; they are told once these are stored
-	Sync     bool     // the batch must be synced before it counts as durable, whatever the policy says
-	Purge    bool     // Writes only purge dead rows: no client sees a change, and a full disk should accept them
-	More     bool     // call More before anything else: the input has more to it than fits in one batch
+	Stored   []request.Storer // whose changes are among Writes for the first time; they are told once these are stored
+	Sync     bool             // the batch must be synced before it counts as durable, whatever the policy says
+	Purge    bool             // Writes only purge dead rows: no client sees a change, and a full disk should accept them
+	More     bool             // call More before anything else: the input has more to it than fits in one batch
 
 	load *local.LoadCounts // see Change
 }
 
 // Event is something that an operator may want to know.
 type Event struct {
-	Kind  EventKind
+	Kind  local.EventKind
 	Peer  object.NodeID
 	Epoch ring.Epoch // EventNewer
 	Ref   object.KeyRef

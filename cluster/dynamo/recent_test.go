@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -21,7 +22,7 @@ func opNumber(key string) *trialOp {
 // TestReplicasTellWhatChangedLately: b and c each have writes that have not reached a, and a has one that they lack. Whoever asks for the number
 // of all elements hears of these, and not of all.
 func TestReplicasTellWhatChangedLately(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1, TellRecent: 10})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, TellRecent: 10})
 	a := c.node(1)
 	o := &trialOp{name: "fill", read: object.ReadSet{Keys: keysOf("h")}}
 	for i := range 200 {
@@ -71,7 +72,7 @@ func TestReplicasTellWhatChangedLately(t *testing.T) {
 // TestLengthOfBusyQueue: of a queue that is nearly empty the replicas have thousands of tombstones. They do not send them because one of them has
 // not yet heard of the last job.
 func TestLengthOfBusyQueue(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1, DeadWindow: 20})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, DeadWindow: 20})
 	a := c.node(1)
 	for i := range 300 {
 		c.write(a, opField("h", fmt.Sprintf("%04d", i), 1))
@@ -111,7 +112,7 @@ func TestRanksOfWhatChangedLately(t *testing.T) {
 		{ranksFrom(200, 2, false), "203=213 204=214"}, {ranksFrom(200, 2, true), "199=209 198=208"}, {ranksFrom(395, 9, false), "398=408 399=409"},
 		{ranksFrom(396, 9, true), "003=13"}, {object.Run{From: []byte{object.SubZSetScore}, To: object.ScoreBound(20, false), Tally: true}, "7"},
 	} {
-		c := newTrial(t, 3, 3, Limits{PackBytes: 1, TellRecent: 10})
+		c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, TellRecent: 10})
 		c.write(c.node(1), opRank("z", 10, 400))
 		c.deliver(anything)
 		for range 3 { // the lowest go, from a and b
@@ -131,7 +132,7 @@ func TestRanksOfWhatChangedLately(t *testing.T) {
 
 // TestOldDifferencesAreFound: c has missed a write so long ago that nobody remembers it. Then all elements are compared.
 func TestOldDifferencesAreFound(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{PackBytes: 1, TellRecent: 1})
+	c := newTrial(t, 3, 3, local.Limits{PackBytes: 1, TellRecent: 1})
 	a := c.node(1)
 	for i := range 50 {
 		r := c.write(a, opField("h", fmt.Sprint(i), 1))

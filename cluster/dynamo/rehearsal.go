@@ -14,7 +14,7 @@ import (
 )
 
 // Searches reports whether a Rehearsal evaluates an operation.
-func Searches(op Op) bool {
+func Searches(op request.Op) bool {
 	r := op.Needs().Rehearsal
 	return r != nil && r.Searches()
 }
@@ -25,7 +25,7 @@ type KeyLoad func(p *Partition, slot object.Slot) error
 // Rehearsal reads the rows of an operation one key at a time, so that the driver can fetch them from a storage tier with no partition locked.
 // It stores nothing, and leaves all errors to the operation. See docs/design/node.md#reads-from-the-tier.
 type Rehearsal struct {
-	Request // only Op, Slot, Write, ReadsLong and the levels are used
+	request.Request // only Op, Slot, Write, ReadsLong and the levels are used
 
 	// Visit locks the partition of a key, and calls probe. It may fail the reads of probe, unlock, and begin again. After a successful probe
 	// it calls keep under the same lock, unless keep is nil.
@@ -37,7 +37,7 @@ type Rehearsal struct {
 	versions   []keyVersion // of the keys of the view
 	few        bool         // as in wire.Read
 	evaluating bool
-	opts       *Options
+	opts       *local.Options
 	leaves     bool // see eval.LeavesAtColdKey
 }
 
@@ -67,7 +67,7 @@ func (h *Rehearsal) LoadAsked(m *wire.Read) {
 }
 
 // RunForwarded is Run for the operation that a peer has forwarded.
-func (h *Rehearsal) RunForwarded(m *wire.Forward, op Op) {
+func (h *Rehearsal) RunForwarded(m *wire.Forward, op request.Op) {
 	describeForwarded(&h.Request, m, op)
 	h.Run()
 }
@@ -116,7 +116,7 @@ func (h *Rehearsal) grow(more *object.ReadSet) error {
 }
 
 // rehearsed is an operation that Searches, and whose changes are dropped.
-type rehearsed struct{ Op }
+type rehearsed struct{ request.Op }
 
 func (o rehearsed) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.Needs().Rehearsal.Rehearse(in, v, m)

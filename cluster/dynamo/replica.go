@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
@@ -156,7 +157,7 @@ func (rp *replica) digestsAs(k *object.KeyState, digest uint64) bool {
 }
 
 // receiveWrite merges whole rows into this node's own, or keeps them for another.
-func (rp *replica) receiveWrite(now Time, from object.NodeID, m *wire.Write) {
+func (rp *replica) receiveWrite(now timing.Time, from object.NodeID, m *wire.Write) {
 	reply := &wire.WriteReply{Header: rp.Out.Reply(&m.Header), Attempt: m.Attempt}
 	rp.Out.Undo.Write, rp.Out.Undo.Reply, rp.Out.Undo.ReplyTo = m, reply, from
 	var err error

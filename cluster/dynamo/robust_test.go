@@ -15,7 +15,7 @@ import (
 
 // An answer to a Read from a node that was not asked: a fallback that joined the operation after the digests were made.
 func TestAnswerOfANodeThatWasNotAsked(t *testing.T) {
-	c := newTrial(t, 7, 5, Limits{})
+	c := newTrial(t, 7, 5, local.Limits{})
 	a := c.node(1)
 	r := c.write(a, opAppend("k", "x"))
 	c.deliver(kind[*wire.Read](anything))
@@ -44,7 +44,7 @@ func TestAnswerOfANodeThatWasNotAsked(t *testing.T) {
 // A replica reads all elements of a hash whenever one of them is written at QUORUM: Tell is set for every client's write,
 // and mergeWrite then loads the key whole. Only a clear needs that.
 func TestOneElementIsNotTheWholeHash(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
 	field := func(i int) []byte { return []byte(fmt.Sprintf("\x01f%03d", i)) }
 	fill := &trialOp{name: "fill", read: object.ReadSet{Keys: keysOf("h")}, eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
@@ -72,7 +72,7 @@ func TestOneElementIsNotTheWholeHash(t *testing.T) {
 // What a peer forwarded to the only replica of a partition is never answered when the store refuses it: Refused drops
 // the answer with the batch and knows no request.
 func TestRefusedAtTheOnlyHome(t *testing.T) {
-	c := newTrial(t, 2, 1, Limits{})
+	c := newTrial(t, 2, 1, local.Limits{})
 	a, b := c.node(1), c.node(2)
 	a.full = true
 	least := quorum.Choice{Level: quorum.One}
@@ -87,7 +87,7 @@ func TestRefusedAtTheOnlyHome(t *testing.T) {
 //
 // Durable(1) frees the ack of b's write and lets a's own APPEND go on; the store refuses what APPEND stores.
 func TestRefusedKeepsOthersAcks(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
 	a.lazy = true
 	b.dead[1] = true
@@ -112,7 +112,7 @@ func TestRefusedKeepsOthersAcks(t *testing.T) {
 // A node without room cannot be read: an answer that merged something newer must store it first, and when the store
 // refuses the read fails.
 func TestReadWithoutRoom(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
 	c.plant(b, 2, 0, opSet("k", "v"))
 	c.plant(c.node(3), 2, 0, opSet("k", "v"))
@@ -127,7 +127,7 @@ func TestReadWithoutRoom(t *testing.T) {
 // Operations that are answered and linger for a silent replica count as under way: one replica that does not answer makes
 // all writes fail with ErrOverloaded.
 func TestOneSilentReplicaIsNoOverload(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{InFlight: 8})
+	c := newTrial(t, 3, 3, local.Limits{InFlight: 8})
 	a := c.node(1)
 	for i := range 50 {
 		r := c.write(a, opSet(fmt.Sprintf("k%d", i), "v"))
@@ -141,11 +141,11 @@ func TestOneSilentReplicaIsNoOverload(t *testing.T) {
 // The clock's ceiling in the way of an operation that was forwarded comes back as an error in words: nobody begins it again,
 // though nothing was stored.
 func TestCeilingOfAPassedOperation(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	c.node(1).ceiling = true
 	r := c.write(c.node(2), opSet("k", "v"))
 	c.deliver(anything)
-	var remote *RemoteError
+	var remote *request.RemoteError
 	if errors.As(r.Err, &remote) {
 		t.Fatalf("%v", r.Err)
 	}
@@ -153,7 +153,7 @@ func TestCeilingOfAPassedOperation(t *testing.T) {
 
 // The room in which a partition works keeps the size of the largest row that it ever met.
 func TestIdleRoomIsBounded(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	b := c.node(2)
 	c.plant(b, 1, 0, opSet("k", string(make([]byte, 1<<20))))
 	c.plant(b, 1, 0, opSet("j", "v"))

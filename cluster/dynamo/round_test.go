@@ -1,11 +1,15 @@
 package dynamo
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+)
 
 // TestNoRoundAlone: a ring may shrink to one node, which then begins no rounds.
 func TestNoRoundAlone(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
-		s, err := newStage(nodes, nodes, nil, Limits{})
+		s, err := newStage(nodes, nodes, nil, local.Limits{})
 		if err != nil {
 			t.Fatal(err)
 		}

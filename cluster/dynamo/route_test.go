@@ -3,6 +3,8 @@ package dynamo
 import (
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
@@ -19,29 +21,29 @@ func TestPathAtTheEntrance(t *testing.T) {
 	standalone := route.Choose(route.Operation{}, route.Cluster{Standalone: true})
 	for _, c := range []struct {
 		name string
-		r    Request
+		r    request.Request
 		want route.Path
 	}{
-		{"a read", Request{ReadLevel: strict, WriteLevel: linear}, route.Quorum},
-		{"a read at LINEAR", Request{ReadLevel: linear}, route.Register},
-		{"a write", Request{Write: true, ReadLevel: linear, WriteLevel: strict}, route.Quorum},
-		{"an atomic write", Request{Write: true, Atomic: true, WriteLevel: strict}, route.Register},
-		{"an atomic write at ONE", Request{Write: true, Atomic: true, WriteLevel: one}, route.Quorum},
-		{"a repeat", Request{Write: true, Repeat: new(Try), WriteLevel: one}, route.Register},
-		{"a step of two-phase commit", Request{Op: new(SpanStep), ReadLevel: one}, route.Register},
-		{"a request to a home", Request{Op: new(HomeOp), Write: true, WriteLevel: one}, route.Register},
-		{"a peer's transaction", Request{Write: true, WriteLevel: strict, Owner: fromPeer}, route.Register},
-		{"a route to the register", Request{Route: chosen(strict, 3), Write: true, WriteLevel: strict}, route.Register},
-		{"a route for one replica", Request{Route: chosen(one, 1), Write: true, Atomic: true, WriteLevel: one}, route.Quorum},
-		{"a route for five replicas", Request{Route: chosen(quorum.Choice{Level: quorum.Two}, 5), Write: true, Atomic: true, WriteLevel: quorum.Choice{Level: quorum.Two}}, route.Register},
-		{"a route of a standalone node", Request{Route: standalone, ReadLevel: linear}, route.Register},
+		{"a read", request.Request{ReadLevel: strict, WriteLevel: linear}, route.Quorum},
+		{"a read at LINEAR", request.Request{ReadLevel: linear}, route.Register},
+		{"a write", request.Request{Write: true, ReadLevel: linear, WriteLevel: strict}, route.Quorum},
+		{"an atomic write", request.Request{Write: true, Atomic: true, WriteLevel: strict}, route.Register},
+		{"an atomic write at ONE", request.Request{Write: true, Atomic: true, WriteLevel: one}, route.Quorum},
+		{"a repeat", request.Request{Write: true, Repeat: new(request.Try), WriteLevel: one}, route.Register},
+		{"a step of two-phase commit", request.Request{Op: new(request.SpanStep), ReadLevel: one}, route.Register},
+		{"a request to a home", request.Request{Op: new(request.HomeOp), Write: true, WriteLevel: one}, route.Register},
+		{"a peer's transaction", request.Request{Write: true, WriteLevel: strict, Owner: fromPeer}, route.Register},
+		{"a route to the register", request.Request{Route: chosen(strict, 3), Write: true, WriteLevel: strict}, route.Register},
+		{"a route for one replica", request.Request{Route: chosen(one, 1), Write: true, Atomic: true, WriteLevel: one}, route.Quorum},
+		{"a route for five replicas", request.Request{Route: chosen(quorum.Choice{Level: quorum.Two}, 5), Write: true, Atomic: true, WriteLevel: quorum.Choice{Level: quorum.Two}}, route.Register},
+		{"a route of a standalone node", request.Request{Route: standalone, ReadLevel: linear}, route.Register},
 	} {
-		cluster := newTrial(t, 3, 3, Limits{})
+		cluster := newTrial(t, 3, 3, local.Limits{})
 		r := request.CallOf(&c.r)
 		if r.Owner == fromPeer {
 			r.From = request.ForwardedBy{Node: 2, Register: true}
 		}
-		r.Deadline = cluster.now + 800*Millisecond
+		r.Deadline = cluster.now + 800*timing.Millisecond
 		if r.Op == nil {
 			r.Op = &benchOp{keys: [1]object.KeyRef{{Name: []byte("k")}}}
 		}
@@ -54,7 +56,7 @@ func TestPathAtTheEntrance(t *testing.T) {
 
 func TestPathAfterTheLevelIsRaised(t *testing.T) {
 	one, three := quorum.Choice{Level: quorum.One}, route.Cluster{Replicas: 3}
-	r := request.CallOf(&Request{Write: true, Atomic: true, ReadLevel: one, WriteLevel: one})
+	r := request.CallOf(&request.Request{Write: true, Atomic: true, ReadLevel: one, WriteLevel: one})
 	r.EnsureRoute(three, new(object.ReadSet))
 	before := r.Taken.Path
 	r.RaiseLevels(three.Replicas)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/progress"
@@ -58,7 +60,7 @@ func opFields(key string, n, length int) *trialOp {
 }
 
 func TestOperationThatAlwaysReadsMoreIsEnded(t *testing.T) {
-	c := newTrial(t, 1, 1, Limits{})
+	c := newTrial(t, 1, 1, local.Limits{})
 	tries := 0
 	r := c.write(c.node(1), &trialOp{name: "circle", read: object.ReadSet{Keys: keysOf("k")},
 		eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
@@ -77,7 +79,7 @@ func TestPopReadsUntilItHasEnough(t *testing.T) {
 	for _, length := range []int{1, 300} {
 		for _, nodes := range []int{1, 3} {
 			t.Run(fmt.Sprint(length, " bytes, nodes ", nodes), func(t *testing.T) {
-				c := newTrial(t, nodes, nodes, Limits{})
+				c := newTrial(t, nodes, nodes, local.Limits{})
 				pop := func(count int, last bool, want string) {
 					t.Helper()
 					r := c.write(c.node(1), opPop("h", count, last))
@@ -102,7 +104,7 @@ func TestPopReadsUntilItHasEnough(t *testing.T) {
 // b and c know that a field was removed, a does not: what a pop takes there is the next one. The others are asked for no more than the
 // range that a looks at.
 func TestPopHearsOfRemovals(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
 	c.write(a, opFields("h", 9, 300))
 	c.deliver(anything)
@@ -137,10 +139,10 @@ func TestPopHearsOfRemovals(t *testing.T) {
 // Pops that are under way together read past what the others will take, so none has to begin again.
 func TestPopsOfManyAskOnce(t *testing.T) {
 	const pops, each = 10, 12
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	c.write(c.node(1), opFields("h", pops*each+1, 30))
 	c.deliver(anything)
-	var all []*Request
+	var all []*request.Request
 	for range pops {
 		o := opPop("h", each, false)
 		o.read.Elements[0].Run.Most = each

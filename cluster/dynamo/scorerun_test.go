@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -68,11 +70,11 @@ func ranksFrom(skip, most int, last bool) object.Run {
 func TestRanks(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			c := newTrial(t, nodes, nodes, Limits{})
+			c := newTrial(t, nodes, nodes, local.Limits{})
 			ask := func(run object.Run, pop bool, want string) {
 				t.Helper()
 				for i := 1; i <= nodes; i++ {
-					var r *Request
+					var r *request.Request
 					if pop {
 						r = c.write(c.node(1), opRanked("z", run, true))
 					} else {
@@ -112,7 +114,7 @@ func TestRanks(t *testing.T) {
 // TestRangeHearsOfWhatLeftIt: b and c know that members were removed and that others have new scores, a does not. No range of b's tells a of
 // them, so a asks by name.
 func TestRangeHearsOfWhatLeftIt(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b := c.node(1), c.node(2)
 	c.write(a, opRank("z", 10, 200))
 	c.deliver(anything)
@@ -148,7 +150,7 @@ func TestRangeHearsOfWhatLeftIt(t *testing.T) {
 
 // TestIndexOfOlderRows: an earlier version has stored the members without an index. They are read whole, and the next write makes it.
 func TestIndexOfOlderRows(t *testing.T) {
-	c := newTrial(t, 1, 1, Limits{PackBytes: 1})
+	c := newTrial(t, 1, 1, local.Limits{PackBytes: 1})
 	a := c.node(1)
 	ask := func(run object.Run, want string) {
 		t.Helper()
@@ -201,7 +203,7 @@ func TestRanksAfterAMissedDelete(t *testing.T) {
 	one := quorum.Choice{Level: quorum.One}
 	for want, run := range map[string]object.Run{"600": count, "300=310": ranksFrom(300, 1, false)} {
 		t.Run(want, func(t *testing.T) {
-			c := newTrial(t, 3, 3, Limits{})
+			c := newTrial(t, 3, 3, local.Limits{})
 			a, b := c.node(1), c.node(2)
 			add, del := opRank("z", 0, 1), opGetDel("z")
 			add.read.Elements[0] = old

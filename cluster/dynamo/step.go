@@ -4,8 +4,10 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -20,7 +22,7 @@ import (
 
 // Begin starts a client's operation, or starts one again that ended with ErrClockCeiling. The core holds on to req until it is
 // Finished.
-func (p *Partition) Begin(now Time, req *Request) {
+func (p *Partition) Begin(now timing.Time, req *request.Request) {
 	p.beginStep()
 	r := p.beginTry(req)
 	p.en.Out.Current.Req = r
@@ -31,7 +33,7 @@ func (p *Partition) Begin(now Time, req *Request) {
 }
 
 // beginTry clears what an earlier try has left in a request.
-func (p *Partition) beginTry(req *Request) *request.Call {
+func (p *Partition) beginTry(req *request.Request) *request.Call {
 	r := request.CallOf(req)
 	r.Finished, r.Err, r.Seq, r.TryState = false, nil, 0, request.TryState{}
 	if r.Route.Fits(p.en.Cluster()) {
@@ -42,7 +44,7 @@ func (p *Partition) beginTry(req *Request) *request.Call {
 
 // Resume is the step that follows the driver's work on a LongOp. It runs the operation again if the driver has walked for it. Otherwise it sends the reply, or
 // req.Err.
-func (p *Partition) Resume(now Time, req *Request, again bool) {
+func (p *Partition) Resume(now timing.Time, req *request.Request, again bool) {
 	r := request.CallOf(req)
 	p.beginStep()
 	r.CloseSnapshot()
@@ -61,14 +63,14 @@ func (p *Partition) Resume(now Time, req *Request, again bool) {
 //
 // Messages may be lost, delayed, reordered and repeated, but a Forward must not come twice: it would run twice. Links over TCP
 // that never send again see to that.
-func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
+func (p *Partition) Receive(now timing.Time, from object.NodeID, m wire.Message) {
 	p.beginStep()
 	h := m.Head()
 	if err := p.en.Host.Observe(h.HLC); err != nil {
 		p.en.Stats.Refused++
-		p.en.Out.Event(local.Event{Kind: EventDrift, Peer: from, Err: err})
+		p.en.Out.Event(local.Event{Kind: local.EventDrift, Peer: from, Err: err})
 		p.en.Out.Reject(from, m, wire.StatusDrift)
-		if !errors.Is(err, ErrClockCeiling) { // its later answers would be refused too
+		if !errors.Is(err, request.ErrClockCeiling) { // its later answers would be refused too
 			p.permission.stopAwaiting(from, m)
 			p.dispatch.forwarder.stopAwaiting(now, from, m)
 			p.doWork(now)
@@ -106,7 +108,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 		p.dispatch.ops.ReceiveDelay(m)
 	case *wire.Ask:
 		switch {
-		case m.What != AskRound:
+		case m.What != repair.AskRound:
 			p.permission.receive(now, from, m)
 		case audit.IsRequest(m.Body):
 			p.audit.Receive(now, from, m)
@@ -147,7 +149,7 @@ func (p *Partition) Receive(now Time, from object.NodeID, m wire.Message) {
 }
 
 // receiveOfRegister passes a message about the register to its role.
-func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Message) {
+func (p *Partition) receiveOfRegister(now timing.Time, from object.NodeID, m wire.Message) {
 	if p.voter.IsLost() {
 		p.voter.ReceiveWhileLost(from, m)
 		return
@@ -175,7 +177,7 @@ func (p *Partition) receiveOfRegister(now Time, from object.NodeID, m wire.Messa
 }
 
 // receiveWriteReply passes an ack to the role that sent the rows.
-func (p *Partition) receiveWriteReply(now Time, from object.NodeID, m *wire.WriteReply) {
+func (p *Partition) receiveWriteReply(now timing.Time, from object.NodeID, m *wire.WriteReply) {
 	if m.Asker != p.en.Opts.Inc {
 		return
 	}
@@ -186,7 +188,7 @@ func (p *Partition) receiveWriteReply(now Time, from object.NodeID, m *wire.Writ
 }
 
 // receiveRecalled passes an owner's receipts to the role that has asked for them.
-func (p *Partition) receiveRecalled(now Time, from object.NodeID, m *wire.Recalled) {
+func (p *Partition) receiveRecalled(now timing.Time, from object.NodeID, m *wire.Recalled) {
 	if m.Asker != p.en.Opts.Inc || p.en.Out.Outdated(from, &m.Header, m.Status) || m.Status != wire.StatusOK {
 		return
 	}
@@ -197,14 +199,14 @@ func (p *Partition) receiveRecalled(now Time, from object.NodeID, m *wire.Recall
 }
 
 // Durable says that all batches up to one are as durable as the policy says.
-func (p *Partition) Durable(now Time, batch uint64) {
+func (p *Partition) Durable(now timing.Time, batch uint64) {
 	p.beginStep()
 	p.en.MadeDurable(now, batch)
 	p.doWork(now)
 }
 
 // Unreachable says that a node was found dead: nobody needs to wait for it any more.
-func (p *Partition) Unreachable(now Time, node object.NodeID) {
+func (p *Partition) Unreachable(now timing.Time, node object.NodeID) {
 	p.beginStep()
 	p.hints.PeerDown(node)
 	p.transfers.PeerDown(now, node)
@@ -222,7 +224,7 @@ func (p *Partition) Unreachable(now Time, node object.NodeID) {
 }
 
 // Overdue says that Options.Overdue has turned true for a node.
-func (p *Partition) Overdue(now Time, node object.NodeID) {
+func (p *Partition) Overdue(now timing.Time, node object.NodeID) {
 	p.beginStep()
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkOverdue, Node: node}, nil)
 	if p.permission.MayGoAround() && !p.permission.Defers() {
@@ -244,7 +246,7 @@ func (p *Partition) StoodStill() {
 }
 
 // TakeOver lets the primary ask for the permission of a sick owner ahead of the next write, which would have to wait for that owner.
-func (p *Partition) TakeOver(now Time) {
+func (p *Partition) TakeOver(now timing.Time) {
 	p.beginStep()
 	pm := &p.permission
 	if pm.Asking() || !p.en.IsPrimary() || !slices.ContainsFunc(pm.missing, func(m missing) bool { return p.en.Sick(m.node) }) {
@@ -255,7 +257,7 @@ func (p *Partition) TakeOver(now Time) {
 
 // SwitchRing is the step that takes the partition into a later epoch. Where its lists or stage change, what is under way goes
 // on by the new ones: what has stored nothing is begun again, what waits for acks sends its rows to the owners of now.
-func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
+func (p *Partition) SwitchRing(now timing.Time, r *ring.Ring) {
 	p.beginStep()
 	old, before, wasAlone := p.en.Place, p.en.Place.Ring.Epoch(), p.en.Alone
 	if r.Epoch() <= before {
@@ -299,12 +301,12 @@ func (p *Partition) SwitchRing(now Time, r *ring.Ring) {
 
 // NextTimer returns when Tick is due, false when nothing waits for the time to pass. A step can change it, and so can a
 // node that comes back: hints wait for it.
-func (p *Partition) NextTimer() (Time, bool) {
+func (p *Partition) NextTimer() (timing.Time, bool) {
 	at := p.fast.earliest(p.en.Agenda.Timer)
 	if p.fast.state >= readable { // it has neither hints nor removals
 		return at, at != 0
 	}
-	for _, other := range [...]Time{p.hints.ReplayAt(), p.en.Out.Removals.DueAt()} {
+	for _, other := range [...]timing.Time{p.hints.ReplayAt(), p.en.Out.Removals.DueAt()} {
 		if other != 0 && (at == 0 || other < at) {
 			at = other
 		}
@@ -333,7 +335,7 @@ func (p *Partition) setTimer() {
 }
 
 // Tick does what the time has come for.
-func (p *Partition) Tick(now Time) {
+func (p *Partition) Tick(now timing.Time) {
 	p.beginStep()
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkTick}, func(op *inflight.Op) bool { return op.Due() <= now })
 	p.en.Out.TickRemovals(now)
@@ -356,13 +358,13 @@ func (p *Partition) Tick(now Time) {
 }
 
 // More takes a further step of what the last input brought. Call it as long as Ready.More says so, before any other input.
-func (p *Partition) More(now Time) {
+func (p *Partition) More(now timing.Time) {
 	p.beginStep()
 	p.doWork(now)
 }
 
 // doWork does what there is to do until something of it makes a batch.
-func (p *Partition) doWork(now Time) {
+func (p *Partition) doWork(now timing.Time) {
 	p.doWorks(now)
 	if p.permission.answerDeferred() {
 		p.doWorks(now)
@@ -378,7 +380,7 @@ func (p *Partition) doWork(now Time) {
 }
 
 // doWorks is doWork without what the end of it lets others do.
-func (p *Partition) doWorks(now Time) {
+func (p *Partition) doWorks(now timing.Time) {
 	for p.en.Agenda.HasNext() && !p.en.Out.Step.Batch {
 		w := p.en.Agenda.Next()
 		p.dispatch.ops.Storing, p.en.Out.Undo.Vote, p.en.Out.Current.Alone = nil, nil, nil // of what was done before in this step, which made no batch
@@ -416,7 +418,7 @@ type HomeBatch request.HomeBatch
 
 // End is the step that follows the driver's work on the batch. replies has the replies of the first members, and is nil after any
 // error. REQUIRES: if the batch was committed, these are the members of its Commit.
-func (b *HomeBatch) End(p *Partition, now Time, replies [][]byte) {
+func (b *HomeBatch) End(p *Partition, now timing.Time, replies [][]byte) {
 	p.beginStep()
 	p.dispatch.txns.need().EndHome(now, b.ID, replies)
 	p.doWork(now)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -31,12 +33,12 @@ type stage struct {
 	unasked bool // see linked
 	plain   bool // the setting plain-transactions
 	fast    *storyFast
-	now     Time
+	now     timing.Time
 	nodes   []*actor
 	ring    *ring.Ring
 	moving  string // of the latest plan, "abc>cde", or the lists as they are
 	epochs  map[*actor]*ring.Ring
-	limits  Limits
+	limits  local.Limits
 
 	queue    []letter // to deliver now, in order
 	held     []letter
@@ -107,14 +109,14 @@ type play struct {
 	life   int // of the node: answers of an earlier one never come
 	text   string
 	op     *storyOp
-	step   *SpanStep // nil unless the operation is a step of span
+	step   *request.SpanStep // nil unless the operation is a step of span
 	span   *storySpan
-	r      *Request
+	r      *request.Request
 	done   bool
 	result string
 }
 
-func newStage(nodes, replicas int, dcs []string, limits Limits) (*stage, error) {
+func newStage(nodes, replicas int, dcs []string, limits local.Limits) (*stage, error) {
 	return (&stage{limits: limits}).open(nodes, replicas, dcs)
 }
 
@@ -169,7 +171,7 @@ func (a *actor) start() error {
 		Raise:     func(to object.HLC) error { a.ceiling = to; return nil },
 	})
 	a.receipts = receipt.NewLog(a.clock.Read(), time.Minute)
-	p, err := NewPartition(a, 0, a.s.epochs[a], &Options{
+	p, err := NewPartition(a, 0, a.s.epochs[a], &local.Options{
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
@@ -255,7 +257,7 @@ func (a *actor) Tick(above object.HLC, n int) (object.HLC, bool) {
 
 func (a *actor) Observe(peer object.HLC) error {
 	if a.stuckAt != 0 && peer >= a.stuckAt {
-		return ErrClockCeiling
+		return request.ErrClockCeiling
 	}
 	if err := a.clock.Observe(peer); err != nil {
 		return err
@@ -269,7 +271,7 @@ func (a *actor) HintRoom() bool { return true }
 
 func (a *actor) Random() uint64 { a.random++; return a.random }
 
-func (a *actor) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
+func (a *actor) Parse(_ object.Slot, body []byte) (request.ForwardedOp, error) {
 	if a.starting {
 		return nil, ErrStarting
 	}
@@ -390,7 +392,7 @@ func (s *stage) sync(v *visit) {
 }
 
 // post hands messages to the network.
-func (s *stage) post(v *visit, messages []Envelope) {
+func (s *stage) post(v *visit, messages []local.Envelope) {
 	for _, e := range messages {
 		l := letter{v.at, s.nodes[e.To-1], e.Message}
 		if w, ok := l.m.(*wire.Write); ok && w.Reason == wire.ReasonTransfer || l.m.Kind() == wire.KindCompare || l.m.Kind() == wire.KindFetch {
@@ -476,13 +478,13 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 			s.keys = append(s.keys, string(ref.Name))
 		}
 	}
-	s.forward(Millisecond)
-	p.r = &Request{Op: p.op.marked(), Write: p.op.write, Atomic: home || p.op.atomic(s.plain), ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
+	s.forward(timing.Millisecond)
+	p.r = &request.Request{Op: p.op.marked(), Write: p.op.write, Atomic: home || p.op.atomic(s.plain), ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
 	if p.step != nil {
 		p.r.Op = p.step
 	}
 	if home {
-		p.r.Op = &HomeOp{Body: []byte(rest[1])}
+		p.r.Op = &request.HomeOp{Body: []byte(rest[1])}
 	}
 	s.submit(p, text)
 	return p, nil
@@ -510,7 +512,7 @@ func (s *stage) submit(p *play, text string) {
 }
 
 // finished is for a request that Ready.Done lists.
-func (s *stage) finished(v *visit, r *Request) {
+func (s *stage) finished(v *visit, r *request.Request) {
 	for i := len(s.requests) - 1; i >= 0; i-- {
 		if s.requests[i].r == r {
 			s.reply(v, s.requests[i])
@@ -537,7 +539,7 @@ func (s *stage) reply(v *visit, p *play) {
 // outcome is a reply as a client sees it.
 func outcome(op *storyOp, err error) string {
 	var unavailable *quorum.UnavailableError
-	var timeout *TimeoutError
+	var timeout *request.TimeoutError
 	switch {
 	case err == nil:
 		return op.reply
@@ -545,14 +547,14 @@ func outcome(op *storyOp, err error) string {
 		return "UNAVAILABLE " + err.Error()
 	case errors.As(err, &timeout):
 		return "TIMEOUT " + strings.TrimPrefix(err.Error(), "dynamo: ")
-	case errors.Is(err, ErrOverloaded):
+	case errors.Is(err, request.ErrOverloaded):
 		return "OVERLOADED"
 	}
 	return "ERROR " + err.Error()
 }
 
 // forward lets time pass, stopping wherever a timer is due.
-func (s *stage) forward(d Time) {
+func (s *stage) forward(d timing.Time) {
 	end := s.now + d
 	for stuck := 0; ; stuck++ {
 		if stuck > 1000 {

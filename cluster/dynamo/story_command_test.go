@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/sickness"
@@ -225,7 +227,7 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 }
 
 // statsText names what is not zero.
-func statsText(t Stats) string {
+func statsText(t local.Stats) string {
 	var parts []string
 	add := func(name string, n uint64) {
 		if n > 0 {
@@ -484,13 +486,13 @@ func (s *stage) shown(a *actor, key string) string {
 	if err != nil {
 		return err.Error()
 	}
-	x.Step(op, object.Stamp{HLC: object.HLCOf(storyEpochMillis + int64(s.now/Millisecond))}, 0)
+	x.Step(op, object.Stamp{HLC: object.HLCOf(storyEpochMillis + int64(s.now/timing.Millisecond))}, 0)
 	return op.reply
 }
 
-func parseTime(text string) (Time, error) {
+func parseTime(text string) (timing.Time, error) {
 	d, err := time.ParseDuration(text)
-	return Time(d), err
+	return timing.Time(d), err
 }
 
 // newStageOf runs the cluster command.
@@ -498,7 +500,7 @@ func newStageOf(line string) (*stage, error) {
 	nodes, replicas := 3, 3
 	var dcs []string
 	plain := false
-	limits := Limits{RepairOneIn: 1 << 30}
+	limits := local.Limits{RepairOneIn: 1 << 30}
 	for _, arg := range strings.Fields(line)[1:] {
 		key, value, _ := strings.Cut(arg, "=")
 		if key == "plain-transactions" {

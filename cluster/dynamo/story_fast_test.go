@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -42,16 +44,16 @@ func (f *storyFast) Store(r *Ready) error {
 	return nil
 }
 
-func (f *storyFast) Send(e Envelope) bool {
+func (f *storyFast) Send(e local.Envelope) bool {
 	m, err := wire.Decode(wire.AppendFrame(nil, e.Message))
 	if err != nil {
 		panic(err)
 	}
-	f.visit.at.s.post(f.visit, []Envelope{{To: e.To, Message: m}})
+	f.visit.at.s.post(f.visit, []local.Envelope{{To: e.To, Message: m}})
 	return true
 }
 
-func (f *storyFast) Done(r *Request) {
+func (f *storyFast) Done(r *request.Request) {
 	f.answers++
 	f.visit.at.s.finished(f.visit, r)
 }

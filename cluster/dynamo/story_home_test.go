@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 )
 
 // The commands of homes. The story plays the driver of a batch with the steps of story_span_test.go.
@@ -43,4 +45,4 @@ func (s *stage) driveHome(word string, a *actor, f []string) error {
 	return nil
 }
 
-func homeAnswer(o *HomeOp) string { return cmp.Or(string(o.Reply), "declined") }
+func homeAnswer(o *request.HomeOp) string { return cmp.Or(string(o.Reply), "declined") }

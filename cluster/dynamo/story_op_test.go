@@ -7,13 +7,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 // storyOp is an operation of a story: one verb of Redis's, or several in a MULTI.
 type storyOp struct {
-	NoRepeat
+	request.NoRepeat
 	s      *stage
 	number int
 	text   string
@@ -88,10 +90,12 @@ func parseStoryOp(s *stage, text string) (*storyOp, error) {
 
 type storyBarrier struct{ *storyOp }
 
-func (b storyBarrier) Needs() Needs { return Needs{Barrier: true, Forward: b, Recovery: b} }
+func (b storyBarrier) Needs() request.Needs {
+	return request.Needs{Barrier: true, Forward: b, Recovery: b}
+}
 
 // marked returns the operation as the core is to see it.
-func (op *storyOp) marked() ForwardedOp {
+func (op *storyOp) marked() request.ForwardedOp {
 	if op.text != "BARRIER" {
 		return op
 	}
@@ -137,9 +141,9 @@ func hashSub(field string) []byte { return append([]byte{object.SubHashField}, f
 
 func (op *storyOp) Reads() object.ReadSet { return op.reads }
 
-func (*storyOp) Abandoned() bool  { return false }
-func (op *storyOp) Needs() Needs  { return Needs{Forward: op, Recovery: op} }
-func (*storyOp) Outcome() Outcome { return Outcome{} }
+func (*storyOp) Abandoned() bool          { return false }
+func (op *storyOp) Needs() request.Needs  { return request.Needs{Forward: op, Recovery: op} }
+func (*storyOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (op *storyOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	var replies []string
@@ -329,12 +333,12 @@ func (op *storyOp) TakeReply(reply []byte) { op.reply = string(reply) }
 // storyLevels are the levels and the patience of an operation.
 type storyLevels struct {
 	read, write quorum.Choice
-	within      Time
+	within      timing.Time
 }
 
 // takeLevels takes "QUORUM", "R=ONE", "W=ALL", "within=100ms" off the end of a command. Numbers are not levels here.
 func takeLevels(f []string) (storyLevels, []string, error) {
-	l := storyLevels{read: quorum.Choice{Level: quorum.Quorum}, write: quorum.Choice{Level: quorum.Quorum}, within: 800 * Millisecond}
+	l := storyLevels{read: quorum.Choice{Level: quorum.Quorum}, write: quorum.Choice{Level: quorum.Quorum}, within: 800 * timing.Millisecond}
 	for len(f) > 1 {
 		last := f[len(f)-1]
 		key, value, pair := strings.Cut(last, "=")

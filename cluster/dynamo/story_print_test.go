@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/register"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -25,7 +27,7 @@ func (s *stage) print(v *visit) {
 
 func (s *stage) say(format string, args ...any) { fmt.Fprintf(&s.out, format+"\n", args...) }
 
-func timeText(t Time) string { return fmt.Sprintf("%dms", t/Millisecond) }
+func timeText(t timing.Time) string { return fmt.Sprintf("%dms", t/timing.Millisecond) }
 
 // describe names a message as a story does.
 func describe(s *stage, m wire.Message) string {
@@ -242,15 +244,15 @@ func (s *stage) stampText(t object.Stamp) string {
 
 func (s *stage) noteEvent(v *visit, e Event) {
 	switch e.Kind {
-	case EventConflict:
+	case local.EventConflict:
 		v.note("conflict on %s", e.Ref.Name)
-	case EventDrift:
+	case local.EventDrift:
 		v.note("the clock of %s is too far ahead", s.nodes[e.Peer-1].name)
-	case EventHome:
+	case local.EventHome:
 		v.at.home = e.Batch
-	case EventDoubt:
+	case local.EventDoubt:
 		s.noteDoubt(e.Entry)
-	case EventCorrupt:
+	case local.EventCorrupt:
 		v.note("unreadable: %v", e.Err)
 	}
 }

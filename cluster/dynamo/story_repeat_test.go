@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/wire"
 )
@@ -31,7 +33,7 @@ func (s *stage) expectReceipt(f []string) error {
 		return err
 	}
 	r := s.requests[number(strings.TrimPrefix(f[0], "#"))-1].r
-	timeout, ok := errors.AsType[*TimeoutError](r.Err)
+	timeout, ok := errors.AsType[*request.TimeoutError](r.Err)
 	if !ok {
 		return fmt.Errorf("%s has not timed out", f[0])
 	}
@@ -46,16 +48,16 @@ func (s *stage) expectReceipt(f []string) error {
 // resend sends a transaction that has timed out again, as the recovery does. The repeat gets the next number.
 func (s *stage) resend(name string) error {
 	first := s.requests[number(strings.TrimPrefix(name, "#"))-1]
-	timeout, ok := errors.AsType[*TimeoutError](first.r.Err)
+	timeout, ok := errors.AsType[*request.TimeoutError](first.r.Err)
 	if !ok || !timeout.Attempt.Repeatable {
 		return fmt.Errorf("%s cannot be repeated after %w", name, first.r.Err)
 	}
 	p := &play{number: len(s.requests) + 1, at: first.at, life: first.life, text: first.text, op: first.op}
 	s.requests = append(s.requests, p)
-	s.forward(Millisecond)
-	p.r = &Request{
-		Op: first.r.Op, Write: true, ReadLevel: first.r.ReadLevel, WriteLevel: first.r.WriteLevel, Deadline: s.now + 800*Millisecond,
-		Repeat: &Try{Origin: timeout.Attempt.Origin, Try: wire.Try{Born: timeout.Attempt.After, Number: uint32(p.number)}},
+	s.forward(timing.Millisecond)
+	p.r = &request.Request{
+		Op: first.r.Op, Write: true, ReadLevel: first.r.ReadLevel, WriteLevel: first.r.WriteLevel, Deadline: s.now + 800*timing.Millisecond,
+		Repeat: &request.Try{Origin: timeout.Attempt.Origin, Try: wire.Try{Born: timeout.Attempt.After, Number: uint32(p.number)}},
 	}
 	s.submit(p, "repeats "+name)
 	return nil

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -152,14 +154,14 @@ func (s *stage) moves(a *actor, f []string) error {
 	}
 	for range steps {
 		if a.p.Transfer().Busy {
-			s.forward(Millisecond) // sources build their trees in ticks
+			s.forward(timing.Millisecond) // sources build their trees in ticks
 		}
 		t := a.p.Transfer()
-		if t.Unsynced && t.Role == TransferHeal {
+		if t.Unsynced && t.Role == transfer.Heal {
 			s.step(a, "has synced", func(p *Partition) { p.Synced(s.now) })
 			continue
 		}
-		if t.Role == TransferNone || t.Done || t.Busy {
+		if t.Role == transfer.None || t.Done || t.Busy {
 			return nil
 		}
 		s.goesOn(a, "moves")
@@ -239,21 +241,21 @@ func (s *stage) runAll(commands []string) error {
 
 // moveAll lets all nodes move until none has anything left to do.
 func (s *stage) moveAll() error {
-	var t TransferStatus
+	var t transfer.Status
 	for range 200 {
 		left := ""
 		for _, a := range s.nodes {
 			if err := s.moves(a, nil); err != nil {
 				return err
 			}
-			if t = a.p.Transfer(); t.Role != TransferNone && !t.Done {
+			if t = a.p.Transfer(); t.Role != transfer.None && !t.Done {
 				left = a.name
 			}
 		}
 		if left == "" {
 			return nil
 		}
-		s.forward(100 * Millisecond)
+		s.forward(100 * timing.Millisecond)
 	}
 	return fmt.Errorf("a move does not end: %+v", t)
 }

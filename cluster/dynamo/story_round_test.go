@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/repair"
 )
 
@@ -55,7 +56,7 @@ func (s *stage) round(a *actor, f []string) error {
 			s.say("the round is given up")
 			return nil
 		}
-		s.forward(20 * Millisecond)
+		s.forward(20 * timing.Millisecond)
 	}
 	return errors.New("the round goes on for ever")
 }

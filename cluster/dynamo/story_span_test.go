@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -57,7 +58,7 @@ func (s *stage) spanNamed(name string, a *actor) *storySpan {
 // makeStep gives a play the step that its words name.
 func (s *stage) makeStep(p *play, f []string) error {
 	t := s.spanNamed(f[0], p.at)
-	step := &SpanStep{Step: wire.Step{Kind: stepKindOf(f[1]), ID: t.id, Token: t.token, Last: slices.Contains(f, "last")}}
+	step := &request.SpanStep{Step: wire.Step{Kind: stepKindOf(f[1]), ID: t.id, Token: t.token, Last: slices.Contains(f, "last")}}
 	p.op, p.step, p.span = &storyOp{}, step, t
 	if t.batch != nil && (step.Kind == wire.StepLock || step.Kind == wire.StepCommit) {
 		step.Batch, step.Replies = t.batch.ID, t.batch.replies
@@ -113,7 +114,7 @@ func (t *storySpan) evaluate(a *actor, step *wire.Step, commands string) error {
 }
 
 // takeReply keeps the keys that a step has lent, and returns its answer.
-func (t *storySpan) takeReply(step *SpanStep) string {
+func (t *storySpan) takeReply(step *request.SpanStep) string {
 	reply := &step.Reply
 	text := []string{"unreadable", "done", "settled", "lost", "running", "large", "alone"}[reply.Verdict]
 	for i, lent := range reply.Keys {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -173,7 +174,7 @@ func (s *stage) settle() error {
 		if err != nil {
 			return err
 		}
-		s.forward(Time(2000) * Millisecond)
+		s.forward(timing.Time(2000) * timing.Millisecond)
 		if p.r.Err != nil || !p.done {
 			return fmt.Errorf("%s: %s", p.text, p.result)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -118,7 +119,7 @@ func (w *switches) play() {
 			w.sync(a)
 		}
 		if len(w.s.held) == 0 {
-			w.s.forward(Millisecond)
+			w.s.forward(timing.Millisecond)
 		}
 		if w.check() == 0 {
 			break
@@ -136,7 +137,7 @@ func (w *switches) play() {
 		if err != nil {
 			w.fail("%v", err)
 		}
-		w.s.forward(500 * Millisecond)
+		w.s.forward(500 * timing.Millisecond)
 		got, err := strconv.Atoi(strings.Replace(p.result, "nil", "0", 1))
 		if err != nil || got > w.incs[key] || got < w.incs[key]-w.unknown[key] {
 			w.fail("%s is %s after %d increments, %d of them of unknown outcome", key, p.result, w.incs[key], w.unknown[key])
@@ -185,7 +186,7 @@ func (w *switches) act() {
 	case n < 90:
 		w.run("move " + w.s.nodes[w.r.IntN(switchNodes)].name + " 1")
 	case n < 93:
-		w.s.forward(Millisecond)
+		w.s.forward(timing.Millisecond)
 	default:
 		w.conduct()
 	}

@@ -3,6 +3,8 @@ package dynamo
 import (
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -10,10 +12,10 @@ import (
 // b's clock is ahead, and b and c have its value. Both refuse a's SET as shadowed, and b's value reaches a before their answers do.
 // The SET must still show once it is acknowledged.
 func TestHiddenByWhatCameMeanwhile(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b, third := c.node(1), c.node(2), c.node(3)
-	c.plant(b, 2, 1000*Millisecond, opSet("k", "b"))
-	late := c.plant(third, 2, 1000*Millisecond, opSet("k", "b"))
+	c.plant(b, 2, 1000*timing.Millisecond, opSet("k", "b"))
+	late := c.plant(third, 2, 1000*timing.Millisecond, opSet("k", "b"))
 	r := c.write(a, opSet("k", "a"))
 	c.deliver(between(1, 0)) // both answer shadowed; the answers wait
 	a.step(func(p *Partition) { p.Receive(c.now, 2, late) })
@@ -29,7 +31,7 @@ func TestHiddenByWhatCameMeanwhile(t *testing.T) {
 // b has stored a's SET, and its ack is slow. b becomes the primary, and appends to the value. Then c refuses the SET, which must not
 // run again and remove the appended text.
 func TestHiddenByWhoSawIt(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	b := c.node(2)
 	c.write(c.node(1), opSet("k", "1"))
 	slow := kind[*wire.WriteReply](between(2, 1))
@@ -49,9 +51,9 @@ func TestHiddenByWhoSawIt(t *testing.T) {
 
 // A read has shown a SET, and a flush has removed it. Then c refuses the SET as shadowed, which must not run again.
 func TestRefusalAfterAFlush(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a, b, third := c.node(1), c.node(2), c.node(3)
-	c.plant(third, 3, 100*Millisecond, opSet("k", "c"))
+	c.plant(third, 3, 100*timing.Millisecond, opSet("k", "c"))
 	c.write(a, opSet("k", "v"))
 	c.deliver(between(1, 0))
 	var slow []parcel
@@ -64,7 +66,7 @@ func TestRefusalAfterAFlush(t *testing.T) {
 	if got := c.get(b, "k", 1, 2); got != "v" {
 		t.Fatalf("the schedule does not fit: %q", got)
 	}
-	c.now += 200 * Millisecond
+	c.now += 200 * timing.Millisecond
 	flush := &trialOp{name: "flush", read: object.ReadSet{Flush: object.DBSetOf(0)}, eval: func(*object.Input, *object.View, *object.Mutation) string { return "OK" }}
 	r := c.write(a, flush)
 	c.deliver(amid(1, 2))
@@ -80,10 +82,10 @@ func TestRefusalAfterAFlush(t *testing.T) {
 
 // A write has more ticks than one millisecond of the clock. A follower must still notice that its last change is shadowed.
 func TestManyTicks(t *testing.T) {
-	c := newTrial(t, 3, 3, Limits{})
+	c := newTrial(t, 3, 3, local.Limits{})
 	a := c.node(1)
 	for id := object.NodeID(2); id <= 3; id++ {
-		c.plant(c.node(id), 2, 5000*Millisecond, opSet("k", "b"))
+		c.plant(c.node(id), 2, 5000*timing.Millisecond, opSet("k", "b"))
 	}
 	const ticks = 1<<16 + 100
 	long := &trialOp{name: "long", read: object.ReadSet{Keys: keysOf("k"), Blind: true, Ticks: ticks},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -19,7 +20,7 @@ import (
 // replicas in order, the fallbacks those after them in order.
 type trial struct {
 	t        testing.TB
-	now      Time
+	now      timing.Time
 	random   uint64
 	nodes    []*party
 	mail     []parcel
@@ -40,7 +41,7 @@ type party struct {
 	rows  map[string][]byte
 	dead  map[object.NodeID]bool // in this node's view
 	last  object.HLC
-	skew  Time
+	skew  timing.Time
 	p     *Partition
 	batch uint64
 	full  bool
@@ -49,12 +50,12 @@ type party struct {
 	lazy      bool // durable only when synced
 	ceiling   bool // the clock has no room
 	scanned   int
-	answers   []*Request
+	answers   []*request.Request
 }
 
-func newTrial(t testing.TB, nodes, replicas int, limits Limits) *trial {
+func newTrial(t testing.TB, nodes, replicas int, limits local.Limits) *trial {
 	t.Helper()
-	c := &trial{t: t, now: 1e6 * Millisecond, operands: map[string]func() *trialOp{}}
+	c := &trial{t: t, now: 1e6 * timing.Millisecond, operands: map[string]func() *trialOp{}}
 	members := make([]ring.Node, nodes)
 	for i := range members {
 		members[i] = ring.Node{ID: ring.NodeID(i + 1), Weight: 1}
@@ -72,7 +73,7 @@ func newTrial(t testing.TB, nodes, replicas int, limits Limits) *trial {
 	}
 	for i := range nodes {
 		n := &party{c: c, id: object.NodeID(i + 1), inc: object.Incarnation(i + 100), rows: map[string][]byte{}, dead: map[object.NodeID]bool{}}
-		n.p, err = NewPartition(n, 0, r, &Options{ID: n.id, Inc: n.inc, Secret: object.Secret{K0: 1, K1: 2}, Elements: elementcache.New(1 << 20), Limits: limits, Founds: true})
+		n.p, err = NewPartition(n, 0, r, &local.Options{ID: n.id, Inc: n.inc, Secret: object.Secret{K0: 1, K1: 2}, Elements: elementcache.New(1 << 20), Limits: limits, Founds: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +118,7 @@ func (n *party) stores(name string) bool {
 }
 
 func (n *party) Now() object.HLC {
-	n.last = max(n.last, object.HLCOf(int64((n.c.now+n.skew)/Millisecond)))
+	n.last = max(n.last, object.HLCOf(int64((n.c.now+n.skew)/timing.Millisecond)))
 	return n.last
 }
 
@@ -138,7 +139,7 @@ func (n *party) HintRoom() bool { return !n.hintsFull }
 
 func (n *party) Random() uint64 { n.c.random++; return n.c.random }
 
-func (n *party) Parse(_ object.Slot, body []byte) (ForwardedOp, error) {
+func (n *party) Parse(_ object.Slot, body []byte) (request.ForwardedOp, error) {
 	return n.c.operands[string(body)](), nil
 }
 
@@ -209,7 +210,7 @@ func (c *trial) node(id object.NodeID) *party { return c.nodes[id-1] }
 func (c *trial) forward(ms int) {
 	c.t.Helper()
 	for range ms {
-		c.now += Millisecond
+		c.now += timing.Millisecond
 		for _, n := range c.nodes {
 			if at, ok := n.p.NextTimer(); ok && at <= c.now {
 				n.step(func(p *Partition) { p.Tick(c.now) })
@@ -246,8 +247,8 @@ type trialOp struct {
 
 func (o *trialOp) Reads() object.ReadSet { return o.read }
 
-func (o *trialOp) Needs() Needs   { return Needs{Forward: o} }
-func (*trialOp) Outcome() Outcome { return Outcome{} }
+func (o *trialOp) Needs() request.Needs   { return request.Needs{Forward: o} }
+func (*trialOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *trialOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.reply = o.eval(in, v, m)
@@ -320,21 +321,21 @@ func opGetDel(key string) *trialOp {
 
 var strict = quorum.Choice{Level: quorum.Quorum}
 
-func (c *trial) begin(n *party, o *trialOp, write bool, read, level quorum.Choice) *Request {
+func (c *trial) begin(n *party, o *trialOp, write bool, read, level quorum.Choice) *request.Request {
 	c.t.Helper()
 	c.operands[o.name] = func() *trialOp { again := *o; return &again }
-	r := &Request{Op: o, Write: write, ReadLevel: read, WriteLevel: level, Deadline: c.now + 800*Millisecond}
+	r := &request.Request{Op: o, Write: write, ReadLevel: read, WriteLevel: level, Deadline: c.now + 800*timing.Millisecond}
 	n.step(func(p *Partition) { p.Begin(c.now, r) })
 	return r
 }
 
-func (c *trial) write(n *party, o *trialOp) *Request {
+func (c *trial) write(n *party, o *trialOp) *request.Request {
 	c.t.Helper()
 	return c.begin(n, o, true, strict, strict)
 }
 
 // done demands that a request was answered without an error.
-func (c *trial) done(r *Request, want string) {
+func (c *trial) done(r *request.Request, want string) {
 	c.t.Helper()
 	if !r.Finished || r.Err != nil || r.Op.(*trialOp).reply != want {
 		c.t.Fatalf("%s: finished %v, %v, reply %q, want %q", r.Op.(*trialOp).name, r.Finished, r.Err, r.Op.(*trialOp).reply, want)
@@ -364,9 +365,9 @@ func (c *trial) get(n *party, key string, among ...object.NodeID) string {
 
 // plant lets a node receive a write of another coordinator, whose clock is ahead by so much: of the messages of that write
 // it is one that arrived. It returns the message.
-func (c *trial) plant(to *party, writer object.NodeID, ahead Time, o *trialOp) *wire.Write {
+func (c *trial) plant(to *party, writer object.NodeID, ahead timing.Time, o *trialOp) *wire.Write {
 	c.t.Helper()
-	stamp := object.Stamp{HLC: object.HLCOf(int64((c.now+ahead)/Millisecond)) + 1, Node: writer, Inc: c.node(writer).inc}
+	stamp := object.Stamp{HLC: object.HLCOf(int64((c.now+ahead)/timing.Millisecond)) + 1, Node: writer, Inc: c.node(writer).inc}
 	var x request.Execution
 	x.Begin(len(o.read.Keys))
 	x.Step(o, stamp, 0)

@@ -3,6 +3,9 @@ package dynamo
 import (
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -32,7 +35,7 @@ func (p *Partition) Round() (running bool) { return p.rounds.Stage() != 0 }
 
 // BeginRound is the step that begins a round, if this node is the primary and no rows are being moved. Ask Round afterwards. A node that is alone has
 // none: its summaries do not tell tombstones apart, so what goes would stay in their digests.
-func (p *Partition) BeginRound(now Time) {
+func (p *Partition) BeginRound(now timing.Time) {
 	p.beginStep()
 	p.rounds.Begin(now)
 }
@@ -55,20 +58,20 @@ func (p *Partition) BeginPurge() {
 }
 
 // Transfer returns what there is to be moved. A driver asks after NewPartition and SwitchRing, and around each Move.
-func (p *Partition) Transfer() TransferStatus { return p.transfers.Status() }
+func (p *Partition) Transfer() transfer.Status { return p.transfers.Status() }
 
 // Repairs reports whether this node has something to copy or to remove because of a round: Move does it.
 func (p *Partition) Repairs() bool { return p.transfers.Repairs() }
 
 // Move is the step that goes on with a copy or with clearing, by a bounded piece of work: a few hundred rows are scanned, or a
 // question is sent. It does nothing when there is nothing to do.
-func (p *Partition) Move(now Time) {
+func (p *Partition) Move(now timing.Time) {
 	p.beginStep()
 	p.transfers.Move(now)
 }
 
 // Synced is the step in which the driver says that all is durable that the node had stored when Transfer said Unsynced, under every policy.
-func (p *Partition) Synced(now Time) {
+func (p *Partition) Synced(now timing.Time) {
 	p.beginStep()
 	if p.transfers.Synced() {
 		p.rounds.Hurry(now)
@@ -79,7 +82,7 @@ func (p *Partition) Synced(now Time) {
 // with further spans, and is called after a start.
 //
 // While Transfer says Left, Move needs to see what is left, and what was merged since: for that call only the Host reads these rows.
-func (p *Partition) Lose(now Time, spans []object.Span) {
+func (p *Partition) Lose(now timing.Time, spans []object.Span) {
 	p.beginStep()
 	p.audit.DropJournal() // its entries would claim that this node has the lost versions
 	p.en.Lost.Spans = object.JoinSpans(append(slices.Clone(p.en.Lost.Spans), spans...))
@@ -114,7 +117,7 @@ func (p *Partition) Regained() (spans []object.Span) {
 type Auditor struct{ p *Partition }
 
 // Status returns the audit's state. It is no step.
-func (a *Auditor) Status() AuditStatus { return a.p.audit.Status() }
+func (a *Auditor) Status() repair.AuditStatus { return a.p.audit.Status() }
 
 // NextRows returns the rows from whose beginning the next Move hashes a step's worth; false if it hashes none. It is no step.
 func (a *Auditor) NextRows() (object.Span, bool) { return a.p.transfers.NextRows() }
@@ -129,13 +132,13 @@ func (a *Auditor) NextPurged() [][]byte { return a.p.transfers.NextPurged() }
 func (a *Auditor) NextDrops(keys [][]byte) [][]byte { return a.p.transfers.NextDrops(keys) }
 
 // Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
-func (a *Auditor) Begin(now Time, restart bool) {
+func (a *Auditor) Begin(now timing.Time, restart bool) {
 	a.p.beginStep()
 	a.p.audit.Begin(now, restart)
 }
 
 // Continue begins the next range of the pass, or repeats a range that has failed. It gives up a pass that is no longer possible.
-func (a *Auditor) Continue(now Time) {
+func (a *Auditor) Continue(now timing.Time) {
 	a.p.beginStep()
 	a.p.audit.NextRange(now)
 }
@@ -164,7 +167,7 @@ type Loading struct{ p *Partition }
 // Offer returns the state of this node as a source, and counts the rows that it sends. It is no step.
 //
 // A source must be in the loading epoch. From then on it joins no round, so no owner drops the journal entry of a version that it lacks.
-func (l *Loading) Offer(epoch ring.Epoch, rows, bytes int) (LoadOffer, error) {
+func (l *Loading) Offer(epoch ring.Epoch, rows, bytes int) (transfer.LoadOffer, error) {
 	return l.p.transfers.OfferLoad(epoch, rows, bytes)
 }
 
@@ -172,13 +175,13 @@ func (l *Loading) Offer(epoch ring.Epoch, rows, bytes int) (LoadOffer, error) {
 func (l *Loading) Unfinished() bool { return l.p.en.HalfLoaded }
 
 // Begin is the step that begins an attempt, and ends the previous attempt. REQUIRES: Status.Loads, or it fails.
-func (l *Loading) Begin(now Time) (LoadAttempt, error) {
+func (l *Loading) Begin(now timing.Time) (transfer.LoadAttempt, error) {
 	l.p.beginStep()
 	return l.p.transfers.BeginLoad(now)
 }
 
 // Store is the step that stores a batch. If the store refuses it, the attempt ends.
-func (l *Loading) Store(now Time, a *LoadAttempt, b *LoadBatch) error {
+func (l *Loading) Store(now timing.Time, a *transfer.LoadAttempt, b *transfer.LoadBatch) error {
 	l.p.beginStep()
 	return l.p.transfers.StoreLoad(now, a, b)
 }
@@ -189,14 +192,14 @@ func (l *Loading) Store(now Time, a *LoadAttempt, b *LoadBatch) error {
 
 // Pause is a step. Until the given time the partition stages no entry, so transactions that write wait in the queue. Earlier entries are
 // committed and dropped without delay. Reads, barriers and plain operations go on.
-func (p *Partition) Pause(now, until Time) {
+func (p *Partition) Pause(now, until timing.Time) {
 	p.voter.Pause(now, until)
 	p.dispatch.txns.DropSoon(now)
 	p.Tick(now)
 }
 
 // Unpause is a step that ends a pause early.
-func (p *Partition) Unpause(now Time) {
+func (p *Partition) Unpause(now timing.Time) {
 	p.voter.Unpause()
 	p.Tick(now)
 }

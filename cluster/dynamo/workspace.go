@@ -49,7 +49,7 @@ func (w *Workspace) NeedsBuffer() bool { return w.memory.Steps.Rows == nil }
 func (w *Workspace) UseBuffer(b []byte) { w.memory.Steps.Rows = b }
 
 // Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
-func (p *Partition) Borrow(w *Workspace, r *Request) {
+func (p *Partition) Borrow(w *Workspace, r *request.Request) {
 	if !p.en.Alone {
 		p.dispatch.ops.PrefetchLists()
 	}
@@ -66,7 +66,7 @@ func (p *Partition) Borrow(w *Workspace, r *Request) {
 }
 
 // Return frees w for other partitions. The rows that r has read stay with it until its Reset, since the reply may point into them.
-func (p *Partition) Return(w *Workspace, r *Request) {
+func (p *Partition) Return(w *Workspace, r *request.Request) {
 	p.Release()
 	p.mem, p.en.Memory, p.en.Out.Memory, p.dispatch.ops.Memory = nil, nil, nil, nil
 	if r == nil {

@@ -8,7 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
@@ -90,9 +92,9 @@ type auditTask struct {
 	reason    auditReason
 	restart   bool
 	begun     bool
-	last      dynamo.AuditCounts // at the previous look
-	passes    uint64             // when it began
-	failures  int                // in a row
+	last      local.AuditCounts // at the previous look
+	passes    uint64            // when it began
+	failures  int               // in a row
 	notBefore time.Time
 }
 
@@ -121,7 +123,7 @@ func NewAuditor(o AuditOptions) *Auditor {
 // Auditor returns the Auditor that was made for r; nil for none.
 func (r *Repairer) Auditor() *Auditor { return r.auditor }
 
-// Changed is for dynamo.Options.AuditChanged.
+// Changed is for local.Options.AuditChanged.
 func (a *Auditor) Changed(partition ring.Partition) { a.changed[partition].Store(true) }
 
 // ask asks for the audit of a partition.
@@ -184,11 +186,11 @@ func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
 			continue
 		}
 		a.changed[i].Store(false)
-		var s dynamo.AuditStatus
+		var s repair.AuditStatus
 		a.node.Lock(i, func(p Partition) {
 			s = p.Core().Audit.Status()
 			if s.Unsaved {
-				p.Step(func(dynamo.Time) { p.Core().Audit.Save() })
+				p.Step(func(timing.Time) { p.Core().Audit.Save() })
 			}
 		})
 		a.rests[i] = auditRest{settled: s.Settled && !s.Interrupted, owner: s.Owner, ended: s.Ended}
@@ -205,7 +207,7 @@ func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
 }
 
 // scheduled reports whether the interval calls for an audit.
-func (o *AuditOptions) scheduled(s *dynamo.AuditStatus) bool {
+func (o *AuditOptions) scheduled(s *repair.AuditStatus) bool {
 	return o.Interval > 0 && s.Interrupted || o.outdated(s.Ended, o.nowMillis())
 }
 
@@ -223,7 +225,7 @@ func (o *AuditOptions) nowMillis() int64 {
 }
 
 // due returns why a partition needs a task now; 0 if it needs none.
-func (h *auditHistory) due(s *dynamo.AuditStatus, now time.Time, scheduled bool) auditReason {
+func (h *auditHistory) due(s *repair.AuditStatus, now time.Time, scheduled bool) auditReason {
 	switch {
 	case now.Sub(h.failed) < failedPause:
 	case s.Needed && s.Possible && (s.AllAlive || now.Sub(h.partial) >= partialPause):
@@ -273,7 +275,7 @@ func (a *Auditor) turn(now time.Time) {
 		steps = 0
 	}
 	for _, t := range a.tasks[:min(len(a.tasks), atOnce)] {
-		s, ended := dynamo.AuditStatus{}, true // if the partition is not served
+		s, ended := repair.AuditStatus{}, true // if the partition is not served
 		a.node.Lock(t.partition, func(p Partition) {
 			s = p.Core().Audit.Status()
 			bytes := t.observe(&s, now)
@@ -304,7 +306,7 @@ func (a *Auditor) takeRequests() {
 }
 
 // observe takes note of what has happened since the previous look, and returns the bytes that were read.
-func (t *auditTask) observe(s *dynamo.AuditStatus, now time.Time) (bytes uint64) {
+func (t *auditTask) observe(s *repair.AuditStatus, now time.Time) (bytes uint64) {
 	if !t.begun {
 		t.last, t.passes = s.AuditCounts, s.Passes
 	}
@@ -319,7 +321,7 @@ func (t *auditTask) observe(s *dynamo.AuditStatus, now time.Time) (bytes uint64)
 	return bytes
 }
 
-func (t *auditTask) ended(s *dynamo.AuditStatus) bool {
+func (t *auditTask) ended(s *repair.AuditStatus) bool {
 	switch {
 	case t.failures >= auditTries:
 		return true
@@ -331,7 +333,7 @@ func (t *auditTask) ended(s *dynamo.AuditStatus) bool {
 	return t.begun && !s.Passing
 }
 
-func (t *auditTask) ready(s *dynamo.AuditStatus, now time.Time) bool {
+func (t *auditTask) ready(s *repair.AuditStatus, now time.Time) bool {
 	return !s.Comparing && !now.Before(t.notBefore)
 }
 
@@ -339,16 +341,16 @@ func (t *auditTask) step(p Partition) {
 	audit := &p.Core().Audit
 	switch {
 	case t.reason == auditSweep:
-		p.Step(func(dynamo.Time) { audit.Sweep() })
+		p.Step(func(timing.Time) { audit.Sweep() })
 	case t.begun:
 		p.Step(audit.Continue)
 	default:
-		p.Step(func(now dynamo.Time) { audit.Begin(now, t.restart) })
+		p.Step(func(now timing.Time) { audit.Begin(now, t.restart) })
 	}
 	t.begun = true
 }
 
-func (a *Auditor) end(t *auditTask, s *dynamo.AuditStatus, now time.Time) {
+func (a *Auditor) end(t *auditTask, s *repair.AuditStatus, now time.Time) {
 	h, complete := &a.seen[t.partition], s.Passes > t.passes
 	h.task = nil
 	switch {

@@ -19,7 +19,7 @@ type Audit struct {
 	Passes uint64 `json:"passes_total"`
 	// Incomplete counts the audits that the node has conducted without an owner, or has given up.
 	Incomplete uint64 `json:"incomplete_total"`
-	// Bytes, Repaired and Lost are the sums of dynamo.AuditCounts.
+	// Bytes, Repaired and Lost are the sums of local.AuditCounts.
 	Bytes    uint64 `json:"bytes_total"`
 	Repaired uint64 `json:"keys_repaired_total"`
 	Lost     uint64 `json:"keys_lost_total"`

@@ -44,10 +44,10 @@ func bandwidthOr(shared *Bandwidth, rate int64) *Bandwidth {
 	return NewBandwidth(rate)
 }
 
-// MaySendHints implements dynamo.HintPacer.
+// MaySendHints implements local.HintPacer.
 func (b *Bandwidth) MaySendHints() bool { return b.wait(time.Now(), forHints) == 0 }
 
-// SentHints implements dynamo.HintPacer.
+// SentHints implements local.HintPacer.
 func (b *Bandwidth) SentHints(bytes int) { b.take(time.Now(), forHints, uint64(bytes)) }
 
 func (b *Bandwidth) setRate(now time.Time, rate int64) {

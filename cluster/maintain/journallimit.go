@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -36,7 +37,7 @@ func limitJournals(ctx context.Context, o *AuditOptions) {
 			}
 			r.o.Node.Lock(i, func(p Partition) {
 				if before[i].update(p.Core()) {
-					p.Step(func(dynamo.Time) { p.Core().Audit.DropJournal() })
+					p.Step(func(timing.Time) { p.Core().Audit.DropJournal() })
 					dropped++
 				}
 			})

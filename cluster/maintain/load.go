@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/maintain/bulkload"
 	"github.com/rondokv/rondo/cluster/view/ask"
@@ -151,10 +152,10 @@ func (j *loadJob) ask(source object.NodeID, q bulkload.Question) ([]byte, error)
 	return answer, err
 }
 
-func (j *loadJob) Step(fn func(*dynamo.Loading, dynamo.Time) error) error {
+func (j *loadJob) Step(fn func(*dynamo.Loading, timing.Time) error) error {
 	err := errNotServed
 	j.o.Node.Lock(j.partition, func(p Partition) {
-		p.Step(func(now dynamo.Time) { err = fn(&p.Core().Load, now) })
+		p.Step(func(now timing.Time) { err = fn(&p.Core().Load, now) })
 	})
 	return err
 }

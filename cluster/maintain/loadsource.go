@@ -4,7 +4,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/maintain/bulkload"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
@@ -100,7 +100,7 @@ type origin struct {
 
 func (g origin) Yield() { g.yield() }
 
-func (g origin) Offer(epoch ring.Epoch, rows, bytes int) (offer dynamo.LoadOffer, err error) {
+func (g origin) Offer(epoch ring.Epoch, rows, bytes int) (offer transfer.LoadOffer, err error) {
 	err = errNotServed
 	g.o.Node.Lock(g.partition, func(p Partition) { offer, err = p.Core().Load.Offer(epoch, rows, bytes) })
 	return offer, err

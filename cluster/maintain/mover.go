@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/maintain/bulkload"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -103,7 +103,7 @@ type work struct {
 	owner   bool // the node owns partitions
 
 	copies, clears []int // partitions that wait for their turn. Copies go first, since other nodes wait for them
-	active         []*transfer
+	active         []*movingPartition
 	done           int // partitions
 	bytes, rows    uint64
 	doneBytes      uint64 // of the partitions that are done
@@ -122,8 +122,8 @@ func (w *work) noteClosed(r *ring.Ring, p ring.Partition, self ring.NodeID) {
 	}
 }
 
-// transfer is one partition that is being copied or cleared.
-type transfer struct {
+// movingPartition is one partition that is being copied or cleared.
+type movingPartition struct {
 	partition   int
 	copy        bool
 	bytes, rows uint64
@@ -207,11 +207,11 @@ func (m *Mover) scan() {
 		m.o.Node.Lock(i, func(p Partition) {
 			open = true
 			switch s := p.Core().Transfer(); {
-			case s.Role == dynamo.TransferCopy && !s.Done:
+			case s.Role == transfer.Copy && !s.Done:
 				w.copies = append(w.copies, i)
-			case s.Role == dynamo.TransferCopy:
+			case s.Role == transfer.Copy:
 				w.done++
-			case s.Role == dynamo.TransferClear:
+			case s.Role == transfer.Clear:
 				w.clears = append(w.clears, i)
 			}
 		})
@@ -251,7 +251,7 @@ func (m *Mover) pass(now time.Time) time.Duration {
 		}
 		blocked = blocked && !moved
 		switch {
-		case s.Role == dynamo.TransferNone || s.Done:
+		case s.Role == transfer.None || s.Done:
 			w.done++
 			w.doneBytes += l.bytes
 			m.leave(l)
@@ -278,7 +278,7 @@ func (m *Mover) fill(now time.Time) {
 		if len(w.copies) == 0 {
 			from, copying = &w.clears, false
 		}
-		l := &transfer{partition: (*from)[0], copy: copying, since: now}
+		l := &movingPartition{partition: (*from)[0], copy: copying, since: now}
 		*from = (*from)[1:]
 		m.o.Node.Lock(l.partition, func(p Partition) {
 			p.Watch().Moving = true
@@ -295,7 +295,7 @@ func (m *Mover) leaveAll() {
 	}
 }
 
-func (m *Mover) leave(l *transfer) {
+func (m *Mover) leave(l *movingPartition) {
 	if l.job != nil {
 		close(l.job.turns)
 	}
@@ -303,7 +303,7 @@ func (m *Mover) leave(l *transfer) {
 }
 
 // later puts a partition at the end of the queue.
-func (m *Mover) later(l *transfer) {
+func (m *Mover) later(l *movingPartition) {
 	w := &m.work
 	m.leave(l)
 	if l.copy {
@@ -314,9 +314,9 @@ func (m *Mover) later(l *transfer) {
 }
 
 // step copies or clears the next piece of a partition, unless the partition waits for something.
-func (m *Mover) step(l *transfer) (s dynamo.TransferStatus, moved bool) {
+func (m *Mover) step(l *movingPartition) (s transfer.Status, moved bool) {
 	m.o.Node.Lock(l.partition, func(p Partition) {
-		if s = p.Core().Transfer(); s.Role != dynamo.TransferNone && !s.Done && !s.Busy {
+		if s = p.Core().Transfer(); s.Role != transfer.None && !s.Done && !s.Busy {
 			p.Move()
 			s, moved = p.Core().Transfer(), true
 		}
@@ -328,7 +328,7 @@ func (m *Mover) step(l *transfer) (s dynamo.TransferStatus, moved bool) {
 }
 
 // loadPage lets a partition's job load its next page.
-func (m *Mover) loadPage(l *transfer) {
+func (m *Mover) loadPage(l *movingPartition) {
 	if l.job == nil {
 		l.job = &loadJob{LoadStore: m.o.Load.Store, o: &m.o, partition: l.partition, turns: make(chan int, 1)}
 		m.startJob(l.job)
@@ -348,7 +348,7 @@ func (m *Mover) report(now time.Time) (more bool) {
 	if !w.owner { // an owner stays in the ring, so it can hand over later
 		left += w.closedClears
 	}
-	copying := len(w.copies)+w.closedCopies > 0 || slices.ContainsFunc(w.active, func(l *transfer) bool { return l.copy })
+	copying := len(w.copies)+w.closedCopies > 0 || slices.ContainsFunc(w.active, func(l *movingPartition) bool { return l.copy })
 	s := Moves{Epoch: w.epoch, Copying: copying, Done: w.done, Left: left, BytesDone: w.bytes, Rows: w.rows, ETA: -1}
 	if w.done > 0 {
 		s.BytesLeft = w.doneBytes / uint64(w.done) * uint64(left)

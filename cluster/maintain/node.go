@@ -1,6 +1,7 @@
 package maintain
 
 import (
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
@@ -25,7 +26,7 @@ type Partition interface {
 	// Core returns the partition's core. A method that has output must be called within Step.
 	Core() *dynamo.Partition
 	// Step calls fn, which steps the core, then stores and sends the core's output.
-	Step(fn func(now dynamo.Time))
+	Step(fn func(now timing.Time))
 	// Move is the Step in which the core copies, clears or purges its next piece.
 	Move()
 	// Watch returns the partition's Watch.

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/recent"
@@ -46,7 +48,7 @@ type RepairOptions struct {
 	// Cache reports whether some keys are a cache, whose dead rows are purged even while a member is down.
 	Cache func() bool
 	// Disks may be nil. A node that was recently full purges without waiting for rounds.
-	Disks dynamo.Disks
+	Disks local.Disks
 	// BeforeMove may wait for the rows of a partition's next Move. The partition is not locked. It may be nil.
 	BeforeMove func(partition int)
 	// Background is engine.Store.Background. It may be nil.
@@ -216,7 +218,7 @@ func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64, yie
 		r.o.Node.Lock(i, func(p Partition) {
 			bytes += r.copied.since(i, p.Core().Stats().MovedBytesIn)
 			switch s := p.Core().Transfer(); {
-			case !p.Core().Repairs(), alone && s.Role != dynamo.TransferPurge: // a standalone node has no replica to copy from
+			case !p.Core().Repairs(), alone && s.Role != transfer.Purge: // a standalone node has no replica to copy from
 				p.Watch().Repairing = false
 				delete(r.copied, i)
 				r.mu.Lock()
@@ -311,7 +313,7 @@ func (r *Repairer) beginPurges(now time.Time) {
 }
 
 // beginPurge begins a purge that needs no round, if one is due.
-func beginPurge(p Partition) { p.Step(func(dynamo.Time) { p.Core().BeginPurge() }) }
+func beginPurge(p Partition) { p.Step(func(timing.Time) { p.Core().BeginPurge() }) }
 
 func (r *Repairer) beginRequested(now time.Time) {
 	r.mu.Lock()
@@ -341,7 +343,7 @@ func (r *Repairer) beginRound(i int, at time.Time) {
 		}
 	}
 	r.o.Node.Lock(i, func(p Partition) {
-		if p.Step(func(now dynamo.Time) { p.Core().BeginRound(now) }); p.Core().Round() {
+		if p.Step(func(now timing.Time) { p.Core().BeginRound(now) }); p.Core().Round() {
 			r.running, r.lastRound[i] = append(r.running, i), at
 		}
 	})

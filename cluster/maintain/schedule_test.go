@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -14,7 +14,7 @@ func TestSchedulesSurviveWrongClocks(t *testing.T) {
 	o := AuditOptions{Interval: week, NowMillis: now.UnixMilli}
 	for ago, want := range map[time.Duration]bool{2 * week: true, time.Hour: false, -time.Second: false, -52 * week: true} {
 		last := now.Add(-ago).UnixMilli()
-		if got := o.scheduled(&dynamo.AuditStatus{Ended: object.LastEra.At(last)}); got != want {
+		if got := o.scheduled(&repair.AuditStatus{Ended: object.LastEra.At(last)}); got != want {
 			t.Errorf("%v after an audit, the next audit is due: %t", ago, got)
 		}
 		if wait := (scrubRecord{SinceMs: last, Scrubbed: true}).wait(now, week); wait > week {

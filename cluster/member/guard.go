@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/rollback"
@@ -49,8 +49,8 @@ type Guard struct {
 }
 
 var (
-	_ peer.Guard         = (*Guard)(nil)
-	_ dynamo.Checkpoints = (*Guard)(nil)
+	_ peer.Guard        = (*Guard)(nil)
+	_ local.Checkpoints = (*Guard)(nil)
 )
 
 // start loads the record of a node that begins to serve in an epoch. It fails if an earlier start has found the node rolled back.
@@ -97,7 +97,7 @@ func (g *Guard) refuseStale() {
 	}
 }
 
-// Reach implements dynamo.Checkpoints. REQUIRES: the node is a member.
+// Reach implements local.Checkpoints. REQUIRES: the node is a member.
 func (g *Guard) Reach(c rollback.Checkpoint) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -105,7 +105,7 @@ func (g *Guard) Reach(c rollback.Checkpoint) bool {
 	return g.detector.Reach(c)
 }
 
-// Require implements dynamo.Checkpoints. REQUIRES: the node is a member.
+// Require implements local.Checkpoints. REQUIRES: the node is a member.
 func (g *Guard) Require(c rollback.Checkpoint, mark object.HLC) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -113,7 +113,7 @@ func (g *Guard) Require(c rollback.Checkpoint, mark object.HLC) bool {
 	return g.detector.Require(c, mark)
 }
 
-// RequireOf implements dynamo.Checkpoints. REQUIRES: the node is a member.
+// RequireOf implements local.Checkpoints. REQUIRES: the node is a member.
 func (g *Guard) RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -6,7 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/multislot/home"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -20,21 +21,21 @@ import (
 const CeilingTries = 8
 
 // pauses lie between two refused tries.
-var pauses = backoff.Doubling[dynamo.Time]{First: 2 * dynamo.Millisecond, Longest: 128 * dynamo.Millisecond}
+var pauses = backoff.Doubling[timing.Time]{First: 2 * timing.Millisecond, Longest: 128 * timing.Millisecond}
 
 // Machine runs one operation at a time. The result is in the request.
 type Machine struct {
-	req  *dynamo.Request
+	req  *request.Request
 	host Host
 	node *Node
 
 	// latest limits the deadline of a further try. It is 0 if the caller has set the deadline.
-	latest dynamo.Time
+	latest timing.Time
 	epoch  ring.Epoch // of the ring before the first try
 }
 
 // Init takes over the request of a new operation, and sets the fields that the caller has left empty.
-func (m *Machine) Init(r *dynamo.Request, h Host, n *Node, now dynamo.Time) {
+func (m *Machine) Init(r *request.Request, h Host, n *Node, now timing.Time) {
 	*m = Machine{req: r, host: h, node: n}
 	r.Finished, r.Err = false, nil
 	needs := r.Op.Needs()
@@ -47,9 +48,9 @@ func (m *Machine) Init(r *dynamo.Request, h Host, n *Node, now dynamo.Time) {
 }
 
 // setDeadline gives a new try the timeout, and the time to carry its bytes to other nodes.
-func (m *Machine) setDeadline(r *dynamo.Request, now dynamo.Time) {
-	budget := m.node.Timeout + dynamo.CarryTime(r.Bytes)
-	if _, ok := r.Op.(*dynamo.HomeOp); ok {
+func (m *Machine) setDeadline(r *request.Request, now timing.Time) {
+	budget := m.node.Timeout + timing.CarryTime(r.Bytes)
+	if _, ok := r.Op.(*request.HomeOp); ok {
 		budget = home.Timeouts * m.node.Timeout
 	}
 	r.Deadline = min(now+budget, m.latest)
@@ -69,7 +70,7 @@ const (
 )
 
 // Start runs the operation until it has ended, or waits for other nodes.
-func (m *Machine) Start(now dynamo.Time) {
+func (m *Machine) Start(now timing.Time) {
 	for ceilings := 0; ; {
 		why := m.try(now)
 		if why == nearCeiling {
@@ -85,10 +86,10 @@ func (m *Machine) Start(now dynamo.Time) {
 }
 
 // try begins a try, and returns why the operation needs another try at once.
-func (m *Machine) try(now dynamo.Time) reason {
+func (m *Machine) try(now timing.Time) reason {
 	r, h := m.req, m.host
 	if h.Overloaded(now) {
-		r.Err = dynamo.ErrOverloaded
+		r.Err = request.ErrOverloaded
 		return none
 	}
 	if h.NearCeiling() {
@@ -99,7 +100,7 @@ func (m *Machine) try(now dynamo.Time) reason {
 		now = m.node.Time()
 	}
 	h.Begin(now)
-	if r.Err != nil && dynamo.Unwalked(r.Err) != nil {
+	if r.Err != nil && request.Unwalked(r.Err) != nil {
 		r.Err = h.Walk()
 		if r.Err == nil {
 			return walked
@@ -111,14 +112,14 @@ func (m *Machine) try(now dynamo.Time) reason {
 	case r.Err == nil, h.Pending():
 	case errors.Is(r.Err, ErrLacksLock):
 		return lackedLock
-	case errors.Is(r.Err, dynamo.ErrClockCeiling):
+	case errors.Is(r.Err, request.ErrClockCeiling):
 		return nearCeiling // the caller has slept for long, or a row is stamped ahead of the clock
 	}
 	return none
 }
 
 // restart readies the request for another try, and returns the time. No other function restarts an operation.
-func (m *Machine) restart(why reason) dynamo.Time {
+func (m *Machine) restart(why reason) timing.Time {
 	r := m.req
 	r.Finished, r.Err = false, nil
 	switch why {
@@ -153,7 +154,7 @@ func (m *Machine) Finish() (recoverable bool) {
 		if r.Err == nil {
 			return false // the core has waited for the disk
 		}
-		if errors.Is(r.Err, dynamo.ErrClockCeiling) && m.node.Time()+pause < r.Deadline {
+		if errors.Is(r.Err, request.ErrClockCeiling) && m.node.Time()+pause < r.Deadline {
 			m.host.Sleep(pause) // the ceiling may be another node's, for which no try can wait
 			m.rerun(nearCeiling)
 		}
@@ -186,7 +187,7 @@ func (m *Machine) awaitDurable() error {
 		if err == nil {
 			return nil
 		}
-		_, late := errors.AsType[*dynamo.TimeoutError](err)
+		_, late := errors.AsType[*request.TimeoutError](err)
 		waits := late && m.waitForBusyDisk()
 		if !waits {
 			return m.afterDiskError(err)
@@ -195,15 +196,15 @@ func (m *Machine) awaitDurable() error {
 }
 
 // AwaitCeiling waits as long as a new operation would, for work that takes a stamp outside any partition. await is like Disk.AwaitCeiling.
-func (n *Node) AwaitCeiling(await func(deadline dynamo.Time) error) error {
-	m := Machine{req: &dynamo.Request{Deadline: n.Time() + n.Timeout}, node: n}
+func (n *Node) AwaitCeiling(await func(deadline timing.Time) error) error {
+	m := Machine{req: &request.Request{Deadline: n.Time() + n.Timeout}, node: n}
 	return m.awaitCeiling(func() error { return await(m.req.Deadline) })
 }
 
 func (m *Machine) awaitCeiling(await func() error) error {
 	for {
 		err := await()
-		waits := errors.Is(err, dynamo.ErrClockCeiling) && m.waitForBusyDisk()
+		waits := errors.Is(err, request.ErrClockCeiling) && m.waitForBusyDisk()
 		if !waits {
 			return err
 		}
@@ -214,18 +215,18 @@ func (m *Machine) awaitCeiling(await func() error) error {
 // then moves, and the result is true.
 func (m *Machine) waitForBusyDisk() bool {
 	until := m.node.BusyUntil()
-	return until > m.node.Time() && m.req.Postpone(until-m.req.Deadline, dynamo.ForWaiting) > 0
+	return until > m.node.Time() && m.req.Postpone(until-m.req.Deadline, request.ForWaiting) > 0
 }
 
 // Refused reports whether a full queue of any node has refused a finished operation that may get a new timeout.
 func (m *Machine) Refused() bool {
-	return m.latest != 0 && !m.req.FixedDeadline && errors.Is(m.req.Err, dynamo.ErrOverloaded)
+	return m.latest != 0 && !m.req.FixedDeadline && errors.Is(m.req.Err, request.ErrOverloaded)
 }
 
 // Pipeline is the caller of operations that wait for full queues together.
 type Pipeline interface {
 	// KeepWaiting follows each pause. An error ends the wait, and becomes the result of the refused operations.
-	KeepWaiting(waited dynamo.Time) error
+	KeepWaiting(waited timing.Time) error
 	// Finish commits, finishes and recovers the operations of a round.
 	Finish(round []*Machine)
 }
@@ -256,9 +257,9 @@ type Peers interface {
 	// Observe moves the node's hybrid clock up to a reading.
 	Observe(clock object.HLC) error
 	// Ask sends a question to a node, which may be this node, and returns its recovery.Answer.
-	Ask(node object.NodeID, question []byte, timeout dynamo.Time) ([]byte, error)
+	Ask(node object.NodeID, question []byte, timeout timing.Time) ([]byte, error)
 	// Run runs another request through a Machine of its own, and returns its error.
-	Run(r dynamo.Request) error
+	Run(r request.Request) error
 }
 
 // Recovery describes a finished recovery.
@@ -268,7 +269,7 @@ type Recovery struct {
 }
 
 // Recover gives the final result to an operation for which Finish has returned true.
-func (m *Machine) Recover(op dynamo.Recoverable, peers Peers) (done Recovery) {
+func (m *Machine) Recover(op request.Recoverable, peers Peers) (done Recovery) {
 	r := m.req
 	steps := recovery.New(recovery.Call{Op: op, Slot: r.Slot, Atomic: r.Atomic, Deadline: r.Deadline, Epoch: m.epoch, Err: r.Err}, m.node.View)
 	for s := range steps.Steps {
@@ -297,7 +298,7 @@ func (m *Machine) runStep(s *recovery.Step, peers Peers) error {
 		m.Finish()
 		return r.Err
 	}
-	other := dynamo.Request{Op: s.Op, Slot: r.Slot, Write: true, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel}
+	other := request.Request{Op: s.Op, Slot: r.Slot, Write: true, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel}
 	if s.Kind == recovery.Resend {
 		other.Op, other.Atomic, other.Bytes, other.Repeat = r.Op, r.Atomic, r.Bytes, &s.Try
 	}
@@ -309,12 +310,12 @@ func (m *Machine) runStep(s *recovery.Step, peers Peers) error {
 // primary, so its recovery runs it at another replica.
 func (m *Machine) afterDiskError(err error) error {
 	r := m.req
-	timeout, late := errors.AsType[*dynamo.TimeoutError](err)
+	timeout, late := errors.AsType[*request.TimeoutError](err)
 	if !late || r.Write || r.Route.Path != route.Quorum || r.Op.Reads().Frequency || m.liveReplicas() < 2 {
 		return err
 	}
 	r.AvoidsSelf = true
-	return &dynamo.TimeoutError{Acks: timeout.Acks, Progress: dynamo.NotStarted}
+	return &request.TimeoutError{Acks: timeout.Acks, Progress: request.NotStarted}
 }
 
 func (m *Machine) liveReplicas() (alive int) {

@@ -5,45 +5,46 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
 const (
-	ms      = dynamo.Millisecond
+	ms      = timing.Millisecond
 	timeout = 800 * ms
 )
 
 var (
 	errAbandoned  = errors.New("abandoned")
 	errCold       = errors.New("cold")
-	errNotStarted = &dynamo.TimeoutError{Progress: dynamo.NotStarted}
+	errNotStarted = &request.TimeoutError{Progress: request.NotStarted}
 )
 
 // outcome is how a try ends.
 type outcome struct {
-	takes   dynamo.Time // 0: it ends within Begin
-	granted dynamo.Time // by the core
+	takes   timing.Time // 0: it ends within Begin
+	granted timing.Time // by the core
 	err     error
 }
 
 // scriptedHost gives each try the next outcome. The last outcome repeats.
 type scriptedHost struct {
 	Peers
-	req, core   dynamo.Request
+	req, core   request.Request
 	outcomes    []outcome
-	now, endsAt dynamo.Time
+	now, endsAt timing.Time
 	pending     bool
-	deadlines   []dynamo.Time // with which the tries began
+	deadlines   []timing.Time // with which the tries began
 }
 
-func (h *scriptedHost) Begin(now dynamo.Time) {
+func (h *scriptedHost) Begin(now timing.Time) {
 	o := h.outcomes[min(len(h.deadlines), len(h.outcomes)-1)]
 	h.deadlines, h.endsAt, h.pending = append(h.deadlines, h.req.Deadline), now+o.takes, o.takes > 0
 	Lend(&h.req, &h.core)
 	h.core.Err = o.err
-	h.core.Postpone(o.granted, dynamo.ForWork)
+	h.core.Postpone(o.granted, request.ForWork)
 	if !h.pending {
 		TakeBack(&h.req, &h.core)
 	}
@@ -62,26 +63,26 @@ func (h *scriptedHost) Abandon() error {
 
 func (h *scriptedHost) Pending() bool             { return h.pending }
 func (h *scriptedHost) Fetch() bool               { return errors.Is(h.req.Err, errCold) }
-func (h *scriptedHost) Sleep(t dynamo.Time)       { h.now += t }
+func (h *scriptedHost) Sleep(t timing.Time)       { h.now += t }
 func (*scriptedHost) Commit()                     {}
 func (*scriptedHost) Prepare()                    {}
 func (*scriptedHost) AwaitDurable() error         { return nil }
 func (*scriptedHost) AwaitCeiling() error         { return nil }
 func (*scriptedHost) Walk() error                 { return nil }
 func (*scriptedHost) NearCeiling() bool           { return false }
-func (*scriptedHost) Overloaded(dynamo.Time) bool { return false }
+func (*scriptedHost) Overloaded(timing.Time) bool { return false }
 
-type patientClient struct{ dynamo.Recoverable }
+type patientClient struct{ request.Recoverable }
 
-func (patientClient) Abandoned() bool     { return false }
-func (patientClient) Needs() dynamo.Needs { return dynamo.Needs{} }
+func (patientClient) Abandoned() bool      { return false }
+func (patientClient) Needs() request.Needs { return request.Needs{} }
 
-func (h *scriptedHost) node(busyUntil dynamo.Time) *Node {
-	view := recovery.View{Timeout: timeout, Time: func() dynamo.Time { return h.now }, Ring: func() *ring.Ring { return new(ring.Ring) }}
-	return &Node{View: view, BusyUntil: func() dynamo.Time { return busyUntil }}
+func (h *scriptedHost) node(busyUntil timing.Time) *Node {
+	view := recovery.View{Timeout: timeout, Time: func() timing.Time { return h.now }, Ring: func() *ring.Ring { return new(ring.Ring) }}
+	return &Node{View: view, BusyUntil: func() timing.Time { return busyUntil }}
 }
 
-func (h *scriptedHost) run(busyUntil dynamo.Time) {
+func (h *scriptedHost) run(busyUntil timing.Time) {
 	var m Machine
 	h.req.Op = patientClient{}
 	m.Init(&h.req, h, h.node(busyUntil), 0)
@@ -92,20 +93,20 @@ func (h *scriptedHost) run(busyUntil dynamo.Time) {
 }
 
 func TestWaits(t *testing.T) {
-	const never = 10 * dynamo.MaxBusyWait
+	const never = 10 * timing.MaxBusyWait
 	for name, c := range map[string]struct {
 		try             outcome
 		fixed           bool
-		busyUntil, ends dynamo.Time
+		busyUntil, ends timing.Time
 		want            error
 	}{
 		"a slow disk":      {try: outcome{takes: never}, ends: timeout, want: errAbandoned},
 		"large work":       {try: outcome{takes: 900 * ms, granted: 200 * ms}, ends: 900 * ms},
 		"a busy node":      {try: outcome{takes: 900 * ms}, busyUntil: 1000 * ms, ends: 900 * ms},
-		"always busy":      {try: outcome{takes: never}, busyUntil: never, ends: timeout + dynamo.MaxBusyWait, want: errAbandoned},
+		"always busy":      {try: outcome{takes: never}, busyUntil: never, ends: timeout + timing.MaxBusyWait, want: errAbandoned},
 		"a fixed deadline": {try: outcome{takes: 900 * ms, granted: 200 * ms}, fixed: true, busyUntil: never, ends: timeout, want: errAbandoned},
 	} {
-		h := &scriptedHost{outcomes: []outcome{c.try}, req: dynamo.Request{FixedDeadline: c.fixed}}
+		h := &scriptedHost{outcomes: []outcome{c.try}, req: request.Request{FixedDeadline: c.fixed}}
 		h.run(c.busyUntil)
 		if !errors.Is(h.req.Err, c.want) || h.now != c.ends {
 			t.Errorf("%s: %v at %d, want %v at %d", name, h.req.Err, h.now, c.want, c.ends)
@@ -114,11 +115,11 @@ func TestWaits(t *testing.T) {
 }
 
 func TestRestarts(t *testing.T) {
-	type times = []dynamo.Time
-	ceiling := dynamo.ErrClockCeiling
+	type times = []timing.Time
+	ceiling := request.ErrClockCeiling
 	for name, c := range map[string]struct {
 		tries     []outcome
-		deadline  dynamo.Time
+		deadline  timing.Time
 		deadlines times
 		want      error
 	}{
@@ -132,7 +133,7 @@ func TestRestarts(t *testing.T) {
 		"the recovery's limit":  {tries: []outcome{{takes: timeout, err: errNotStarted}, {}}, deadlines: times{timeout, 2 * timeout}},
 		"the caller's deadline": {tries: []outcome{{takes: ms, err: errNotStarted}}, deadline: 5 * ms, deadlines: times{5 * ms}, want: errNotStarted},
 	} {
-		h := &scriptedHost{outcomes: c.tries, req: dynamo.Request{Deadline: c.deadline}}
+		h := &scriptedHost{outcomes: c.tries, req: request.Request{Deadline: c.deadline}}
 		h.run(0)
 		if !errors.Is(h.req.Err, c.want) || !slices.Equal(h.deadlines, c.deadlines) {
 			t.Errorf("%s: %v after tries until %d, want %v and %d", name, h.req.Err, h.deadlines, c.want, c.deadlines)
@@ -141,13 +142,13 @@ func TestRestarts(t *testing.T) {
 }
 
 func TestBusyNodeWaitsLongerForTheCeiling(t *testing.T) {
-	for busyUntil, ends := range map[dynamo.Time]dynamo.Time{0: timeout, 900 * ms: 900 * ms, 2 * dynamo.MaxBusyWait: timeout + dynamo.MaxBusyWait} {
+	for busyUntil, ends := range map[timing.Time]timing.Time{0: timeout, 900 * ms: 900 * ms, 2 * timing.MaxBusyWait: timeout + timing.MaxBusyWait} {
 		h := new(scriptedHost)
-		err := h.node(busyUntil).AwaitCeiling(func(deadline dynamo.Time) error {
+		err := h.node(busyUntil).AwaitCeiling(func(deadline timing.Time) error {
 			h.now = deadline
-			return dynamo.ErrClockCeiling
+			return request.ErrClockCeiling
 		})
-		if !errors.Is(err, dynamo.ErrClockCeiling) || h.now != ends {
+		if !errors.Is(err, request.ErrClockCeiling) || h.now != ends {
 			t.Errorf("busy until %d: %v at %d, want %d", busyUntil, err, h.now, ends)
 		}
 	}

@@ -3,7 +3,7 @@ package readahead
 import (
 	"hash/crc32"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/rows/journal"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/cluster/wire/audit"
@@ -32,7 +32,7 @@ func (r *Rows) follow(o orderKey) {
 }
 
 // addMessage adds the rows that the step of a message will read, and the message's order keys.
-func (r *Rows) addMessage(m wire.Message, to dynamo.Parser) {
+func (r *Rows) addMessage(m wire.Message, to request.Parser) {
 	r.ordered = true
 	register := registerOrder | orderKey(m.Head().Partition)
 	switch m := m.(type) {
@@ -142,14 +142,14 @@ func tombstoneOf(row []byte) object.Stamp {
 }
 
 // addForward ignores errors, since the core parses the operation again and answers them.
-func (r *Rows) addForward(m *wire.Forward, to dynamo.Parser) {
+func (r *Rows) addForward(m *wire.Forward, to request.Parser) {
 	if wire.IsStep(m.Body) {
 		r.follow(stepOrder | orderKey(m.Slot))
 	}
 	if len(m.Body) > MaxParsed {
 		return
 	}
-	if op, err := dynamo.ParseForwarded(to, m); err == nil {
+	if op, err := request.ParseForwarded(to, m); err == nil {
 		r.AddOp(op, func(object.KeyRef) object.Slot { return m.Slot })
 		r.rehearses, r.op = r.tiered && m.Slot < object.SlotCount && NeedsRehearsal(op), op
 	}

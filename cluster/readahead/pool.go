@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -63,7 +63,7 @@ func (p *Pool) Active() bool { return p.bytes.Load() > 0 || p.warmer.Cold() }
 //
 // Take waits while the pool is full, so that further messages stay with their senders. It also waits while the disk hangs: the link then
 // answers no pings, and the peers stop using this node.
-func (p *Pool) Take(from object.NodeID, m wire.Message, parser dynamo.Parser, storeBusy bool) bool {
+func (p *Pool) Take(from object.NodeID, m wire.Message, parser request.Parser, storeBusy bool) bool {
 	r := p.warmer.Rows()
 	r.addMessage(m, parser)
 	// Only a worker can rehearse, or ask a busy store. That detour is worth its cost only with a tier.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -60,7 +61,7 @@ type Warmer struct {
 func New(disk Disk, secret object.Secret) *Warmer { return &Warmer{disk: disk, secret: secret} }
 
 // Rehearse fetches the rows of a Read, or those of a Forward with its parsed op. It may wait for the partition's mutex.
-type Rehearse func(m wire.Message, op dynamo.Op)
+type Rehearse func(m wire.Message, op request.Op)
 
 // UseTier says that some rows of a store are in a storage tier. Call it before any other method.
 func (w *Warmer) UseTier(store object.Rows, r Rehearse) { w.tiered, w.rehearse = store, r }
@@ -236,8 +237,8 @@ type Rows struct {
 	ranges []KeyRanges // that addRefs has not added. A node without a tier has none
 	span   object.Span // that a message will scan
 
-	rehearses bool      // the message reads rows that it does not name
-	op        dynamo.Op // of a Forward
+	rehearses bool       // the message reads rows that it does not name
+	op        request.Op // of a Forward
 
 	begun   bool // Fetch was called
 	strings bool // keys may have detached strings
@@ -327,7 +328,7 @@ func (r *Rows) dropHeads() {
 func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.rehearses }
 
 // AddOp adds the rows that an operation names, and the keys that a script declares.
-func (r *Rows) AddOp(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) {
+func (r *Rows) AddOp(op request.Op, slotOf func(object.KeyRef) object.Slot) {
 	reads := op.Reads()
 	for _, ref := range reads.Keys {
 		r.AddKeyRow(slotOf(ref), ref, reads.HeadsSuffice())
@@ -361,7 +362,7 @@ func (r *Rows) addShortString(slot object.Slot, ref object.KeyRef) {
 }
 
 // NeedsRehearsal reports whether an operation may read rows that it does not name.
-func NeedsRehearsal(op dynamo.Op) bool { return dynamo.Searches(op) || HasRanges(op.Reads().Elements) }
+func NeedsRehearsal(op request.Op) bool { return dynamo.Searches(op) || HasRanges(op.Reads().Elements) }
 
 // HasRanges reports whether any reference stands for elements that it does not name.
 func HasRanges(refs []object.ElementRef) bool {

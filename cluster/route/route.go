@@ -73,10 +73,10 @@ type Cluster struct {
 	PlainTransactions, MultiBySlot bool
 }
 
-// Route is how an operation runs. It travels with the operation, in dynamo.Request.Route.
+// Route is how an operation runs. It travels with the operation, in request.Request.Route.
 type Route struct {
 	Path Path
-	// Atomic is the value for dynamo.Request.Atomic. It says that the operation needs the register if its level is a majority.
+	// Atomic is the value for request.Request.Atomic. It says that the operation needs the register if its level is a majority.
 	Atomic bool
 	// replicas is Cluster.Replicas if the path is Quorum or Register.
 	replicas uint8

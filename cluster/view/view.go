@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -22,16 +22,16 @@ type Options struct {
 	Inc     object.Incarnation
 	DC      string // cluster.Options.DC
 	Clock   *hlc.Clock
-	Timeout dynamo.Time // of an operation
+	Timeout timing.Time // of an operation
 	// Alive is the verdict of the failure detector. Most callers want View.Reachable.
 	Alive func(object.NodeID) bool
 	// Held is cluster.Options.HeldDown. Most callers want View.HeldDown.
 	Held func(object.NodeID) bool
 	// CutOff is cluster.Options.CutOff, and may be nil.
 	CutOff func(object.NodeID) bool
-	// Sickness is dynamo.Options.Sickness.
+	// Sickness is local.Options.Sickness.
 	Sickness func(object.NodeID) sickness.State
-	// Overdue is dynamo.Options.Overdue, and may be nil.
+	// Overdue is local.Options.Overdue, and may be nil.
 	Overdue func(object.NodeID) bool
 	// CommonLevel gives the view its method UpgradeFinished.
 	wire.CommonLevel
@@ -46,7 +46,7 @@ type View struct {
 	alone   atomic.Bool
 	joined  chan struct{} // signalled when the ring gets several members
 	// refused has the time at which each member's clock was last refused. The map is replaced, never changed.
-	refused atomic.Pointer[map[object.NodeID]dynamo.Time]
+	refused atomic.Pointer[map[object.NodeID]timing.Time]
 }
 
 const (
@@ -63,7 +63,7 @@ func New(o Options) *View {
 }
 
 // Time reads the monotonic clock in which deadlines are kept.
-func (v *View) Time() dynamo.Time { return dynamo.Time(time.Since(v.started)) }
+func (v *View) Time() timing.Time { return timing.Time(time.Since(v.started)) }
 
 // Ring returns the ring in force.
 func (v *View) Ring() *ring.Ring { return v.ring.Load() }
@@ -223,7 +223,7 @@ func (v *View) Doubted(id object.NodeID) bool { return v.refusedWithin(id, Doubt
 func (v *View) RefuseClock(id object.NodeID) {
 	for {
 		old := v.refused.Load()
-		next := map[object.NodeID]dynamo.Time{}
+		next := map[object.NodeID]timing.Time{}
 		if old != nil {
 			next = maps.Clone(*old)
 		}
@@ -244,5 +244,5 @@ func (v *View) refusedWithin(id object.NodeID, span time.Duration) bool {
 		return false
 	}
 	at, ok := (*nodes)[id]
-	return ok && v.Time() < at+dynamo.Time(span)
+	return ok && v.Time() < at+timing.Time(span)
 }

@@ -19,7 +19,7 @@ import (
 // Counts and numbers are uvarints, and bytes have their length before them.
 
 // ErrGuessed is returned by Input.Load if it has added keys or elements to the view as absent, without asking their primaries. The
-// operation goes on, to find more keys, and then runs again. Only an operation with dynamo.Needs.Discovery gets this error.
+// operation goes on, to find more keys, and then runs again. Only an operation with request.Needs.Discovery gets this error.
 var ErrGuessed = errors.New("object: the loaded rows are guessed")
 
 const (

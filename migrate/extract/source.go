@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -99,6 +100,6 @@ func final(err error) error {
 	return export.FinalError{Err: err}
 }
 
-func (*read) Needs() cluster.Needs { return cluster.Needs{} }
+func (*read) Needs() request.Needs { return request.Needs{} }
 
-func (*read) Outcome() cluster.Outcome { return cluster.Outcome{} }
+func (*read) Outcome() request.Outcome { return request.Outcome{} }

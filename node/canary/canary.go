@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
@@ -102,7 +102,7 @@ func (s *streak) add(results []error) {
 	failed, busy := 0, 0
 	for _, err := range results {
 		switch {
-		case errors.Is(err, cluster.ErrOverloaded):
+		case errors.Is(err, request.ErrOverloaded):
 			busy++
 		case err != nil && !failsEverywhere(err):
 			failed, s.cause = failed+1, err
@@ -119,7 +119,7 @@ func (s *streak) add(results []error) {
 // failsEverywhere reports whether no other node would serve the client better: the key's replica has answered with an error, or the storage
 // tier is down.
 func failsEverywhere(err error) bool {
-	return errors.As(err, new(*cluster.RemoteError)) || errors.Is(err, object.ErrUnreachable)
+	return errors.As(err, new(*request.RemoteError)) || errors.Is(err, object.ErrUnreachable)
 }
 
 func (s *streak) err() error {

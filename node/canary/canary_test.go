@@ -7,16 +7,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestVerdict(t *testing.T) {
 	results := map[rune]error{
-		'.': nil, 'U': &quorum.UnavailableError{}, 'T': &dynamo.TimeoutError{}, 'C': cluster.ErrClosed,
-		'o': cluster.ErrOverloaded, 'r': &cluster.RemoteError{}, 't': object.ErrUnreachable,
+		'.': nil, 'U': &quorum.UnavailableError{}, 'T': &request.TimeoutError{}, 'C': ask.ErrClosed,
+		'o': request.ErrOverloaded, 'r': &request.RemoteError{}, 't': object.ErrUnreachable,
 	}
 	for name, c := range map[string]struct {
 		rounds []string
@@ -55,7 +55,7 @@ func TestReadsFollowTheChecks(t *testing.T) {
 			if level == quorum.One {
 				return []error{nil}
 			}
-			return []error{cluster.ErrClosed}
+			return []error{ask.ErrClosed}
 		})
 		defer c.Close()
 		for range 2 {
@@ -63,7 +63,7 @@ func TestReadsFollowTheChecks(t *testing.T) {
 				t.Fatalf("before any read: %v", err)
 			}
 			time.Sleep((badRounds + 1) * roundPause)
-			if one, most := c.Check(quorum.One), c.Check(quorum.Quorum); one != nil || !errors.Is(most, cluster.ErrClosed) {
+			if one, most := c.Check(quorum.One), c.Check(quorum.Quorum); one != nil || !errors.Is(most, ask.ErrClosed) {
 				t.Fatalf("at ONE: %v; at QUORUM: %v", one, most)
 			}
 			time.Sleep(2 * lease)

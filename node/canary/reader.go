@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
@@ -38,9 +39,9 @@ func (r Reader) Read(level quorum.Level, keys int) (results []error) {
 		if !sight.Reaches(current.PartitionOf(ring.Slot(slot))) {
 			continue
 		}
-		c := &cluster.Call{Request: dynamo.Request{
+		c := &cluster.Call{Request: request.Request{
 			Op: &exists{[]object.KeyRef{key}}, Slot: slot, ReadLevel: quorum.Choice{Level: sight.ReadLevel()},
-			Deadline: r.Node.Time() + dynamo.Time(max(leastPatience, 2*r.Timeout)),
+			Deadline: r.Node.Time() + timing.Time(max(leastPatience, 2*r.Timeout)),
 		}}
 		r.Node.Start(c)
 		calls = append(calls, c)
@@ -55,11 +56,11 @@ func (r Reader) Read(level quorum.Level, keys int) (results []error) {
 // exists is EXISTS of one key, without a reply.
 type exists struct{ keys []object.KeyRef }
 
-var _ dynamo.Op = (*exists)(nil)
+var _ request.Op = (*exists)(nil)
 
 func (e *exists) Reads() object.ReadSet                            { return object.ReadSet{Keys: e.keys} }
-func (e *exists) Needs() dynamo.Needs                              { return dynamo.Needs{Forward: e} }
-func (*exists) Outcome() dynamo.Outcome                            { return dynamo.Outcome{} }
+func (e *exists) Needs() request.Needs                             { return request.Needs{Forward: e} }
+func (*exists) Outcome() request.Outcome                           { return request.Outcome{} }
 func (*exists) Eval(*object.Input, *object.View, *object.Mutation) {}
 func (*exists) AppendReply(dst []byte) []byte                      { return dst }
 func (*exists) TakeReply([]byte)                                   {}

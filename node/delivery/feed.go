@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 	"github.com/rondokv/rondo/server/command"
@@ -76,7 +77,7 @@ type feedHost struct {
 
 func (h feedHost) Settings() *feed.Settings { return h.settings() }
 
-func (h feedHost) Run(requests []*dynamo.Request) {
+func (h feedHost) Run(requests []*request.Request) {
 	calls := make([]*cluster.Call, 0, len(requests))
 	for _, r := range requests {
 		if r.Err = h.ctx.Err(); r.Err != nil {
@@ -94,13 +95,13 @@ func (h feedHost) Run(requests []*dynamo.Request) {
 
 // callOf returns the call for a request of the sink. The node recovers an append like a client's transaction, because a second append
 // would make duplicates.
-func callOf(ctx context.Context, r *dynamo.Request, now dynamo.Time) *cluster.Call {
-	op, deadline := r.Op, now+dynamo.Time(patience)
+func callOf(ctx context.Context, r *request.Request, now timing.Time) *cluster.Call {
+	op, deadline := r.Op, now+timing.Time(patience)
 	if r.Write {
 		op = &feedAppend{ForwardedOp: r.Op.Needs().Forward, ctx: ctx}
 		deadline = 0 // a call with its own deadline is not recovered
 	}
-	return &cluster.Call{Request: dynamo.Request{
+	return &cluster.Call{Request: request.Request{
 		Op: op, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel, Deadline: deadline,
 	}}
 }
@@ -112,14 +113,14 @@ func (h feedHost) Pause(reason error) bool {
 	return sleep.For(h.ctx, retryPause/4) == nil
 }
 
-// feedAppend makes a dynamo.Recoverable of an append. It is a transaction, so it needs neither a renewal nor a repeat.
+// feedAppend makes a request.Recoverable of an append. It is a transaction, so it needs neither a renewal nor a repeat.
 type feedAppend struct {
-	cluster.ForwardedOp
-	dynamo.NoRepeat
+	request.ForwardedOp
+	request.NoRepeat
 	ctx context.Context
 }
 
-func (a *feedAppend) Needs() cluster.Needs {
+func (a *feedAppend) Needs() request.Needs {
 	needs := a.ForwardedOp.Needs()
 	needs.Recovery = a
 	return needs

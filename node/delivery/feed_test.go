@@ -4,17 +4,17 @@ import (
 	"context"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 )
 
-type forwardedOnly struct{ dynamo.ForwardedOp }
+type forwardedOnly struct{ request.ForwardedOp }
 
-func (o forwardedOnly) Needs() dynamo.Needs { return dynamo.Needs{Forward: o} }
+func (o forwardedOnly) Needs() request.Needs { return request.Needs{Forward: o} }
 
 func TestAppendIsRecovered(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
-	c := callOf(ctx, &dynamo.Request{Op: forwardedOnly{}, Write: true, Atomic: true}, 1)
-	op, recovered := c.Op.Needs().Recovery.(dynamo.Recoverable)
+	c := callOf(ctx, &request.Request{Op: forwardedOnly{}, Write: true, Atomic: true}, 1)
+	op, recovered := c.Op.Needs().Recovery.(request.Recoverable)
 	if !recovered || c.Deadline != 0 || op.Abandoned() {
 		t.Errorf("the append is not recovered; its deadline is %d", c.Deadline)
 	}

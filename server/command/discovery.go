@@ -37,13 +37,13 @@ func (g guesses) excuse(cause any) any {
 	return cause
 }
 
-// Programs returns 1. It implements dynamo.Discoverer.
+// Programs returns 1. It implements request.Discoverer.
 func (*Program) Programs() int { return 1 }
 
-// Forget implements dynamo.Discoverer. REQUIRES: Span was called.
+// Forget implements request.Discoverer. REQUIRES: Span was called.
 func (p *Program) Forget() { p.Span(p.disputed) }
 
-// Programs returns how many members are programs. It implements dynamo.Discoverer.
+// Programs returns how many members are programs. It implements request.Discoverer.
 func (b *Batch) Programs() (n int) {
 	for _, m := range b.members {
 		if programOf(m.Op) != nil {
@@ -53,7 +53,7 @@ func (b *Batch) Programs() (n int) {
 	return n
 }
 
-// Forget implements dynamo.Discoverer. It dissolves the batch, so that an error reaches only the member that has caused it.
+// Forget implements request.Discoverer. It dissolves the batch, so that an error reaches only the member that has caused it.
 func (b *Batch) Forget() {
 	for _, m := range b.members {
 		if p := programOf(m.Op); p != nil {

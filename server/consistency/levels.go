@@ -1,14 +1,14 @@
 package consistency
 
 import (
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/resp"
 )
 
 // Levels are the consistency levels for reads and writes. A zero level means that none was chosen here.
 type Levels struct {
-	Read  cluster.Level // of reads, and of the read that precedes a write
-	Write cluster.Level
+	Read  quorum.Choice // of reads, and of the read that precedes a write
+	Write quorum.Choice
 }
 
 // Or returns l, with levels of d where l has none.
@@ -25,26 +25,26 @@ func (l Levels) Or(d Levels) Levels {
 // Linear reports whether an operation is at LINEAR. The write level decides for an operation that may write, and the read level for any other.
 func (l Levels) Linear(write bool) bool {
 	if write {
-		return l.Write.Level == cluster.LevelLinear
+		return l.Write.Level == quorum.Linear
 	}
-	return l.Read.Level == cluster.LevelLinear
+	return l.Read.Level == quorum.Linear
 }
 
 // Local reports whether reads or writes are at LOCAL_ONE or LOCAL_QUORUM.
 func (l Levels) Local() bool { return isLocal(l.Read) || isLocal(l.Write) }
 
-func isLocal(l cluster.Level) bool {
-	return l.Level == cluster.LevelLocalOne || l.Level == cluster.LevelLocalQuorum
+func isLocal(l quorum.Choice) bool {
+	return l.Level == quorum.LocalOne || l.Level == quorum.LocalQuorum
 }
 
 // For returns the levels that a node gets for an operation. If the operation is not at LINEAR, QUORUM takes the place of LINEAR in the other
 // half of the pair: the operation may run on a node that does not know LINEAR.
 func (l Levels) For(write bool) Levels {
 	switch {
-	case write && l.Read.Level == cluster.LevelLinear && !l.Linear(write):
-		l.Read.Level = cluster.LevelQuorum
-	case !write && l.Write.Level == cluster.LevelLinear && !l.Linear(write):
-		l.Write.Level = cluster.LevelQuorum
+	case write && l.Read.Level == quorum.Linear && !l.Linear(write):
+		l.Read.Level = quorum.Quorum
+	case !write && l.Write.Level == quorum.Linear && !l.Linear(write):
+		l.Write.Level = quorum.Quorum
 	}
 	return l
 }
@@ -104,8 +104,8 @@ func (l Levels) Words() string {
 }
 
 // ParseLevel reads one level. The error is the reply to a text that is no level.
-func ParseLevel(text []byte) (cluster.Level, resp.Error) {
-	level, err := cluster.ParseLevel(text)
+func ParseLevel(text []byte) (quorum.Choice, resp.Error) {
+	level, err := quorum.Parse(text)
 	if err != nil {
 		return level, resp.Error("ERR " + err.Error())
 	}

@@ -3,7 +3,7 @@ package counter
 import (
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -15,16 +15,16 @@ const (
 
 // levelIndexes is the number of levels that are counted separately: numbers and names, each also in its sloppy form.
 const (
-	firstNamed   = cluster.MaxReplicas + 1
-	plainLevels  = firstNamed + int(cluster.LevelLinear-cluster.LevelAny) + 1
+	firstNamed   = quorum.MaxReplicas + 1
+	plainLevels  = firstNamed + int(quorum.Linear-quorum.Any) + 1
 	levelIndexes = 2 * plainLevels
 )
 
 // LevelIndex returns the index of a level in Levels, or 0 for a level that is not counted.
-func LevelIndex(l cluster.Level) uint8 {
+func LevelIndex(l quorum.Choice) uint8 {
 	i := int(l.Level)
-	if l.Level >= cluster.LevelAny {
-		i = firstNamed + int(l.Level-cluster.LevelAny)
+	if l.Level >= quorum.Any {
+		i = firstNamed + int(l.Level-quorum.Any)
 	}
 	if i >= plainLevels {
 		return 0
@@ -36,12 +36,12 @@ func LevelIndex(l cluster.Level) uint8 {
 }
 
 // LevelAt is the inverse of LevelIndex.
-func LevelAt(i int) (l cluster.Level) {
+func LevelAt(i int) (l quorum.Choice) {
 	l.Sloppy = i >= plainLevels
 	i %= plainLevels
-	l.Level = cluster.LevelName(i)
+	l.Level = quorum.Level(i)
 	if i >= firstNamed {
-		l.Level = cluster.LevelAny + cluster.LevelName(i-firstNamed)
+		l.Level = quorum.Any + quorum.Level(i-firstNamed)
 	}
 	return l
 }
@@ -69,7 +69,7 @@ func (c *Levels) Reset() {
 }
 
 // Each calls fn for every level that was used.
-func (c *Levels) Each(fn func(kind string, level cluster.Level, l *Level)) {
+func (c *Levels) Each(fn func(kind string, level quorum.Choice, l *Level)) {
 	for kind, name := range [2]string{Read: "read", Write: "write"} {
 		for i := range c[kind] {
 			if l := &c[kind][i]; l.Latency.Snapshot().Total > 0 {

@@ -3,19 +3,19 @@ package counter
 import (
 	"testing"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 )
 
 // Every level has an index of its own, and the index gives the level back.
 func TestLevelIndex(t *testing.T) {
-	seen := map[uint8]cluster.Level{}
+	seen := map[uint8]quorum.Choice{}
 	for _, sloppy := range []bool{false, true} {
-		var all []cluster.Level
-		for n := range cluster.MaxReplicas {
-			all = append(all, cluster.Level{Level: cluster.LevelName(n + 1), Sloppy: sloppy})
+		var all []quorum.Choice
+		for n := range quorum.MaxReplicas {
+			all = append(all, quorum.Choice{Level: quorum.Level(n + 1), Sloppy: sloppy})
 		}
-		for n := cluster.LevelAny; n <= cluster.LevelEachQuorum; n++ {
-			all = append(all, cluster.Level{Level: n, Sloppy: sloppy})
+		for n := quorum.Any; n <= quorum.EachQuorum; n++ {
+			all = append(all, quorum.Choice{Level: n, Sloppy: sloppy})
 		}
 		for _, l := range all {
 			i := LevelIndex(l)
@@ -25,7 +25,7 @@ func TestLevelIndex(t *testing.T) {
 			seen[i] = l
 		}
 	}
-	if i := LevelIndex(cluster.Level{}); i != 0 {
+	if i := LevelIndex(quorum.Choice{}); i != 0 {
 		t.Errorf("no level has index %d", i)
 	}
 }

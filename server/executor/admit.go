@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/admission"
@@ -98,7 +100,7 @@ func (x *Executor) admit(t *Step, op command.Op, slot object.Slot, d decision) e
 	}
 	o, level := &x.shared.opt, levelOf(d.levels, t.write)
 	if level.Level.Local() && (d.Path == route.Register || d.Path == route.TwoPhase) {
-		level.Level = cluster.LevelQuorum // a transaction needs a majority of all replicas
+		level.Level = quorum.Quorum // a transaction needs a majority of all replicas
 	}
 	p.gate = o.Gate
 	if o.Node.Remote(slot, level) {
@@ -121,7 +123,7 @@ func (x *Executor) admit(t *Step, op command.Op, slot object.Slot, d decision) e
 	p.admitted = true
 	switch {
 	case !ok:
-		p.refusal = cluster.ErrOverloaded
+		p.refusal = request.ErrOverloaded
 	case x.dropIfGivenUp(waited):
 		p.leave(nil)
 	default:
@@ -151,7 +153,7 @@ func (p *pass) leave(calls []*cluster.Call) {
 
 // crowdedOut reports whether a call has stored nothing because a queue of this node or of another node was full.
 func crowdedOut(c *cluster.Call) bool {
-	return c.Err != nil && c.Multi == nil && !c.FixedDeadline && errors.Is(c.Err, cluster.ErrOverloaded)
+	return c.Err != nil && c.Multi == nil && !c.FixedDeadline && errors.Is(c.Err, request.ErrOverloaded)
 }
 
 // patience lets the calls of an executor wait for full queues as long as they would wait at the gate.
@@ -161,7 +163,7 @@ type patience struct{ x *Executor }
 func (w patience) KeepWaiting(waited time.Duration) error {
 	switch x, p := w.x, &w.x.pass; {
 	case waited >= admission.MaxWait && !x.persists():
-		p.refusal = cluster.ErrOverloaded
+		p.refusal = request.ErrOverloaded
 		return p.refusal
 	case waited >= admission.LongWait && !p.long:
 		p.WaitsLong()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/routing/topology"
@@ -22,7 +23,7 @@ type crowdedNode struct {
 
 func (n *crowdedNode) Start(c *cluster.Call) {
 	if time.Now().Before(n.until) {
-		c.Err = cluster.ErrOverloaded
+		c.Err = request.ErrOverloaded
 		return
 	}
 	n.ran++

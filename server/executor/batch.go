@@ -4,12 +4,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/server/command"
 )
 
 // Batch implements cluster.Options.Batch for steps, and for the operations of a Receiver.
-func Batch(ops []cluster.Op) (all cluster.Op, n int) {
+func Batch(ops []request.Op) (all request.Op, n int) {
 	members := make([]command.Member, 0, len(ops))
 	for _, op := range ops {
 		m, ok := memberOf(op)
@@ -27,7 +27,7 @@ func Batch(ops []cluster.Op) (all cluster.Op, n int) {
 }
 
 // memberOf returns an operation as a member of a batch; false if it has to run alone.
-func memberOf(op cluster.Op) (command.Member, bool) {
+func memberOf(op request.Op) (command.Member, bool) {
 	switch op := op.(type) {
 	case *Step:
 		m := command.Member{Op: op.op, Reply: &op.Reply, State: &op.batched}
@@ -49,12 +49,12 @@ var batchEvaluations sync.Pool
 // batchOp is the operation that Batch returns. The node handles the needs of each member separately.
 type batchOp struct{ *command.Batch }
 
-var _ cluster.Op = batchOp{}
+var _ request.Op = batchOp{}
 
-// Needs implements cluster.Op.
-func (b batchOp) Needs() cluster.Needs {
-	return cluster.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
+// Needs implements request.Op.
+func (b batchOp) Needs() request.Needs {
+	return request.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
 }
 
-// Outcome implements cluster.Op.
-func (b batchOp) Outcome() cluster.Outcome { return cluster.Outcome{Batch: true, Members: b.Len()} }
+// Outcome implements request.Op.
+func (b batchOp) Outcome() request.Outcome { return request.Outcome{Batch: true, Members: b.Len()} }

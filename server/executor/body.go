@@ -10,7 +10,7 @@ type body interface {
 	AppendBody(dst []byte) []byte
 }
 
-// AppendBody implements cluster.ForwardedOp.
+// AppendBody implements request.ForwardedOp.
 func (t *Step) AppendBody(dst []byte) []byte {
 	if t.body != nil {
 		return t.body.AppendBody(dst)
@@ -19,10 +19,10 @@ func (t *Step) AppendBody(dst []byte) []byte {
 	return c.AppendBody(dst)
 }
 
-// AppendReply implements cluster.ForwardedOp.
+// AppendReply implements request.ForwardedOp.
 func (t *Step) AppendReply(dst []byte) []byte { return resp.AppendCompact(dst, &t.Reply) }
 
-// TakeReply implements cluster.ForwardedOp.
+// TakeReply implements request.ForwardedOp.
 func (t *Step) TakeReply(reply []byte) {
 	var err error
 	if t.batched.Spans {

@@ -3,7 +3,7 @@ package executor
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/resp"
@@ -22,7 +22,7 @@ func (tx *Transaction) runBySlot(units []*unit, options command.Options) (abort 
 	if all, begun := tx.joinUnits(units), tx.begun; all != nil {
 		tx.start(all, options)
 		tx.x.Settle()
-		if err := all.step.call.Err; err == nil || !cluster.Transient(err) && tx.x.shared.ResultOf(err, false).Outcome == Unknown {
+		if err := all.step.call.Err; err == nil || !recovery.Transient(err) && tx.x.shared.ResultOf(err, false).Outcome == Unknown {
 			return tx.distribute(all, false)
 		}
 		tx.begun = begun // nothing was stored, and a slot must not fail because of another slot
@@ -38,7 +38,7 @@ func (tx *Transaction) joinUnits(units []*unit) *unit {
 	}
 	all, levels := new(unit), x.Levels.forOp(x.Topology, units[0].ops[0], tx.at.Slot)
 	apart := func(op command.Op) bool {
-		return !(&request{op: op}).shareable(x, order.OneSlot) || x.Levels.forOp(x.Topology, op, tx.at.Slot) != levels
+		return !(&runnable{op: op}).shareable(x, order.OneSlot) || x.Levels.forOp(x.Topology, op, tx.at.Slot) != levels
 	}
 	for _, u := range units {
 		if slices.ContainsFunc(u.ops, apart) {

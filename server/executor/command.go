@@ -43,7 +43,7 @@ func (x *Executor) Run(t *Step, op command.Op, at Location) {
 		split = route.BelowQuorum
 	}
 	t.write, at.Several = t.Command.Write, at.Several || x.Confirm != nil
-	x.sequencer().add(&request{t: t, op: op, at: at, decision: x.decide(t, op, at, split)})
+	x.sequencer().add(&runnable{t: t, op: op, at: at, decision: x.decide(t, op, at, split)})
 }
 
 // Probe starts a read of one key that is a part of another command. Probes overlap at every level. REQUIRES: only probes are pending.

@@ -8,6 +8,10 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
+	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/datatype/object"
@@ -27,16 +31,16 @@ type Node interface {
 	Start(c *cluster.Call)
 	Finish(calls []*cluster.Call)
 	Present() object.HLC
-	Time() cluster.Time
+	Time() timing.Time
 	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
-	Remote(object.Slot, cluster.Level) bool
+	Remote(object.Slot, quorum.Choice) bool
 	blockedClients
 }
 
 // Settings are the settings of execution that can change at run time.
 type Settings struct {
 	PlainTransactions, MultiBySlot bool
-	Limits                         cluster.SpanLimits
+	Limits                         span.Limits
 	Order                          order.Mode
 }
 
@@ -351,7 +355,7 @@ func (x *Executor) collect(t *Step) {
 }
 
 func (x *Executor) collectTwoPhase(t *Step) {
-	if cluster.Transient(t.call.Err) {
+	if recovery.Transient(t.call.Err) {
 		t.call.Err = fmt.Errorf("%w: %w", errGivenUp, t.call.Err)
 	}
 	x.shared.opt.Totals.Spanned.Add(t.Partitions())

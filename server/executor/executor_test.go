@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -24,9 +27,9 @@ type fakeNode struct {
 func (n *fakeNode) Start(c *cluster.Call)                { c.Op.Eval(new(object.Input), nil, &n.m) }
 func (n *fakeNode) Finish([]*cluster.Call)               { n.finishes++ }
 func (*fakeNode) AnyAwaited() bool                       { return false }
-func (*fakeNode) Remote(object.Slot, cluster.Level) bool { return false }
+func (*fakeNode) Remote(object.Slot, quorum.Choice) bool { return false }
 func (*fakeNode) Present() object.HLC                    { return 1 }
-func (*fakeNode) Time() cluster.Time                     { return 1 }
+func (*fakeNode) Time() timing.Time                      { return 1 }
 
 type okOp struct{}
 
@@ -38,7 +41,7 @@ func newExecutor(n Node) *Executor {
 		Node: n, Totals: new(counter.Totals), Levels: new(counter.Levels), Log: slog.New(slog.DiscardHandler),
 	}), nil, false)
 	x.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1}).Topology()
-	level := cluster.Level{Level: cluster.LevelQuorum}
+	level := quorum.Choice{Level: quorum.Quorum}
 	x.Levels.SetPolicy(&Policy{Defaults: consistency.Levels{Read: level, Write: level}})
 	return &x
 }
@@ -75,7 +78,7 @@ func TestOrderOfSteps(t *testing.T) {
 			s := &Step{write: u.write, awaited: true} // it stays pending
 			x.start(s, okOp{}, u.at)
 			if u.linear {
-				s.call.ReadLevel.Level = cluster.LevelLinear
+				s.call.ReadLevel.Level = quorum.Linear
 			}
 			return s
 		}
@@ -122,7 +125,7 @@ func TestPanicOfAStep(t *testing.T) {
 
 func TestTimeLimitReply(t *testing.T) {
 	const want = "ERR the transaction took more than 1500 ms, the limit of transaction-max-time; nothing was written"
-	if got := limitError(&cluster.SpanLimitError{Limit: cluster.SpanTime, Most: 1500e6}); got != want {
+	if got := limitError(&span.LimitError{Limit: span.LimitTime, Most: 1500e6}); got != want {
 		t.Error(got)
 	}
 }

@@ -6,7 +6,12 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
+	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/outbox"
+	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/progress"
 	"github.com/rondokv/rondo/resp"
@@ -51,10 +56,10 @@ type Result struct {
 // gets TIMEOUT.
 func (x *Executor) Fail(t *Step, err error) Result {
 	counts := &x.shared.opt.Levels[t.kind()][t.level]
-	_, unavailable := errors.AsType[*cluster.UnavailableError](err)
-	_, timeout := errors.AsType[*cluster.TimeoutError](err)
+	_, unavailable := errors.AsType[*quorum.UnavailableError](err)
+	_, timeout := errors.AsType[*request.TimeoutError](err)
 	switch {
-	case counter.LevelAt(int(t.level)).Level == cluster.LevelLinear && (cluster.Transient(err) || timeout && !t.write):
+	case counter.LevelAt(int(t.level)).Level == quorum.Linear && (recovery.Transient(err) || timeout && !t.write):
 		counts.Unavailable.Add(1)
 		return failure(resp.NoMajority(x.clusterPort), NotStored)
 	case errors.Is(err, errGivenUp):
@@ -65,7 +70,7 @@ func (x *Executor) Fail(t *Step, err error) Result {
 	case timeout:
 		counts.Timeouts.Add(1)
 		x.TimedOut = true
-	case errors.Is(err, cluster.ErrOverloaded):
+	case errors.Is(err, request.ErrOverloaded):
 		counts.Overloaded.Add(1)
 	}
 	return x.shared.ResultOf(err, x.clusterPort)
@@ -78,9 +83,9 @@ func failure(reply resp.Error, o Outcome) Result { return Result{Reply: reply.Va
 
 // ResultOf translates an error of the node for the clients of a port. It logs an error that it does not know.
 func (s *Shared) ResultOf(err error, clusterPort bool) Result {
-	var unavailable *cluster.UnavailableError
-	var timeout *cluster.TimeoutError
-	var remote *cluster.RemoteError
+	var unavailable *quorum.UnavailableError
+	var timeout *request.TimeoutError
+	var remote *request.RemoteError
 	switch {
 	case errors.Is(err, cluster.ErrTimeUnconfirmed):
 		return failure(resp.TimeUnconfirmed(clusterPort), NotStored)
@@ -116,9 +121,9 @@ func AppendError(dst []byte, err error, storeError func(error) (resp.Error, bool
 // on both ports, and does not depend on the node that reports the error.
 func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error, bool) {
 	var coded resp.Error
-	var level *cluster.LevelError
-	var keyLevel *cluster.KeyLevelError
-	var limit *cluster.SpanLimitError
+	var level *quorum.LevelError
+	var keyLevel *request.KeyLevelError
+	var limit *span.LimitError
 	switch {
 	case errors.As(err, &limit):
 		return limitError(limit), true
@@ -128,11 +133,11 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return resp.Error("ERR " + level.Error()), true
 	case errors.Is(err, cluster.ErrRingChanging):
 		return errRingChanging, true
-	case errors.Is(err, cluster.ErrOverloaded):
+	case errors.Is(err, request.ErrOverloaded):
 		return resp.Overloaded("the queue of operations"), true
-	case errors.Is(err, cluster.ErrClockCeiling):
+	case errors.Is(err, request.ErrClockCeiling):
 		return errClockCeiling, true
-	case errors.Is(err, cluster.ErrDiskFull):
+	case errors.Is(err, request.ErrDiskFull):
 		return storeText(err, storeError, resp.ErrDiskFull), true
 	case errors.Is(err, object.ErrUnreachable):
 		return storeText(err, storeError, resp.ErrTierUnreachable), true
@@ -140,7 +145,7 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return resp.ErrOutboxFull, true
 	case errors.Is(err, outbox.ErrManyEvents):
 		return resp.ErrManyEvents, true
-	case errors.Is(err, cluster.ErrTooLarge):
+	case errors.Is(err, request.ErrTooLarge):
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):
 		return errMemory, true
@@ -148,7 +153,7 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return resp.Error("ERR " + progress.ErrStuck.Error()), true
 	case errors.As(err, &coded):
 		return coded, true
-	case errors.Is(err, cluster.ErrClosed):
+	case errors.Is(err, ask.ErrClosed):
 		return ErrClosing, true
 	case errors.Is(err, object.ErrCorrupt):
 		return resp.ErrUnreadable, true
@@ -183,17 +188,17 @@ func remoteError(text string) resp.Error {
 	return resp.Error("ERR the node that ran the operation refused it: " + text)
 }
 
-func acksOf(c *cluster.Count) resp.Acks {
+func acksOf(c *quorum.Count) resp.Acks {
 	return resp.Acks{Got: c.Have, Need: c.Need, Of: c.Of, DC: c.DC}
 }
 
 // limitError returns the reply to a spanning transaction that went over a limit.
-func limitError(e *cluster.SpanLimitError) resp.Error {
+func limitError(e *span.LimitError) resp.Error {
 	var what, setting string
 	switch e.Limit {
-	case cluster.SpanKeys:
+	case span.LimitKeys:
 		what, setting = fmt.Sprintf("touches more than %d keys", e.Most), "transaction-max-keys"
-	case cluster.SpanBytes:
+	case span.LimitBytes:
 		what, setting = fmt.Sprintf("reads and writes more than %d bytes", e.Most), "transaction-max-bytes"
 	default:
 		what, setting = fmt.Sprintf("took more than %d ms", e.Most/1e6), "transaction-max-time"

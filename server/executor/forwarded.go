@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/datatype/object"
@@ -27,7 +27,7 @@ type Receiver struct {
 }
 
 // Parse implements cluster.Options.Parse. The operation keeps the body, which must not change afterwards.
-func (r *Receiver) Parse(slot object.Slot, body []byte) (cluster.ForwardedOp, error) {
+func (r *Receiver) Parse(slot object.Slot, body []byte) (request.ForwardedOp, error) {
 	if slot == cluster.AnySlot {
 		return r.parseSpanning(body)
 	}
@@ -38,7 +38,7 @@ func (r *Receiver) Parse(slot object.Slot, body []byte) (cluster.ForwardedOp, er
 	return &forwardedOp{op: op, body: body, receiver: r}, nil
 }
 
-func (r *Receiver) parseSpanning(body []byte) (cluster.ForwardedOp, error) {
+func (r *Receiver) parseSpanning(body []byte) (request.ForwardedOp, error) {
 	op, err := command.ParseSpanning(r.Table, body)
 	if err != nil {
 		return nil, err
@@ -63,11 +63,11 @@ type forwardedOp struct {
 	copies  *effects
 }
 
-var _ cluster.Op = (*forwardedOp)(nil)
+var _ request.Op = (*forwardedOp)(nil)
 
-// Needs implements cluster.Op.
-func (o *forwardedOp) Needs() cluster.Needs {
-	needs := cluster.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o, Events: o, Guess: o, Rehearsal: o}
+// Needs implements request.Op.
+func (o *forwardedOp) Needs() request.Needs {
+	needs := request.Needs{Forward: o, Stored: o, Effects: o, Errors: o, Long: o, Compound: o, Events: o, Guess: o, Rehearsal: o}
 	needs.Notifies = o.receiver.Events.Classes()&^(command.EventExpired|command.EventEvicted) != 0
 	if o.batched.Spans {
 		needs.Spanning = o
@@ -78,19 +78,19 @@ func (o *forwardedOp) Needs() cluster.Needs {
 	return needs
 }
 
-// Likely implements dynamo.Guesser, so that the declared keys of a script are read from the disk before the lock.
+// Likely implements request.Guesser, so that the declared keys of a script are read from the disk before the lock.
 func (o *forwardedOp) Likely() []object.KeyRef { return command.LikelyOf(o.op) }
 
-// SlotOf implements dynamo.SpanningOp.
+// SlotOf implements request.SpanningOp.
 func (o *forwardedOp) SlotOf(key object.KeyRef) object.Slot { return o.receiver.Layout.Slot(key) }
 
-// IsCompound implements dynamo.Compounder.
+// IsCompound implements request.Compounder.
 func (o *forwardedOp) IsCompound() bool { return command.Compound(o.op) }
 
-// Reads implements cluster.Op.
+// Reads implements request.Op.
 func (o *forwardedOp) Reads() object.ReadSet { return o.op.Reads() }
 
-// Eval implements cluster.Op. After a panic it changes nothing, and replies with ErrInternal.
+// Eval implements request.Op. After a panic it changes nothing, and replies with ErrInternal.
 func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -104,10 +104,10 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 	m.Fits(o.replyCost())
 }
 
-// Searches implements dynamo.Rehearser.
+// Searches implements request.Rehearser.
 func (o *forwardedOp) Searches() bool { return command.Searches(o.op) }
 
-// Rehearse implements dynamo.Rehearser. REQUIRES: the operation is a copy that is never run.
+// Rehearse implements request.Rehearser. REQUIRES: the operation is a copy that is never run.
 func (o *forwardedOp) Rehearse(in *object.Input, v *object.View, m *object.Mutation) {
 	if p := ProgramOf(o.op); p != nil {
 		p.MarkCopy()
@@ -122,13 +122,13 @@ func (o *forwardedOp) panicked(cause any) {
 	}
 }
 
-// Outcome implements cluster.Op.
-func (o *forwardedOp) Outcome() cluster.Outcome { return cluster.Outcome{Left: command.Left(o.op)} }
+// Outcome implements request.Op.
+func (o *forwardedOp) Outcome() request.Outcome { return request.Outcome{Left: command.Left(o.op)} }
 
-// AppendBody implements cluster.ForwardedOp.
+// AppendBody implements request.ForwardedOp.
 func (o *forwardedOp) AppendBody(dst []byte) []byte { return append(dst, o.body...) }
 
-// AppendReply implements cluster.ForwardedOp.
+// AppendReply implements request.ForwardedOp.
 func (o *forwardedOp) AppendReply(dst []byte) []byte {
 	if o.relayed {
 		return command.AppendReply(o.copies.appendCopies(dst), o.op, &o.reply)
@@ -163,13 +163,13 @@ func (o *forwardedOp) effects() effects {
 	return e
 }
 
-// TakeReply implements cluster.ForwardedOp.
+// TakeReply implements request.ForwardedOp.
 func (o *forwardedOp) TakeReply(reply []byte) {
 	o.copies, reply, _ = cutCopies(reply) // after an error, the reply is empty and gives ErrBadReply
 	o.reply, o.relayed = decodeReply(o.op, reply), true
 }
 
-// AppendError implements cluster.ErrorWriter.
+// AppendError implements request.ErrorWriter.
 func (o *forwardedOp) AppendError(dst []byte, err error) []byte {
 	return AppendError(dst, err, o.receiver.StoreError)
 }
@@ -182,16 +182,16 @@ func (o *forwardedOp) Stored() {
 	}
 }
 
-// Author implements dynamo.Storer. The client is on another node.
+// Author implements request.Storer. The client is on another node.
 func (*forwardedOp) Author() (author any, sole [][]byte) { return nil, nil }
 
-// AddEvents implements cluster.Needs.Events.
+// AddEvents implements request.Needs.Events.
 func (o *forwardedOp) AddEvents(to *outbox.Events) { command.AddEvents(to, o.op) }
 
-// Concludes implements dynamo.Concluder.
+// Concludes implements request.Concluder.
 func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }
 
-// Conclude implements dynamo.Concluder.
+// Conclude implements request.Concluder.
 func (o *forwardedOp) Conclude() {
 	again := o.concluded
 	o.concluded = true
@@ -206,11 +206,11 @@ func (o *forwardedOp) Conclude() {
 	}
 }
 
-// Unfinished implements dynamo.LongOp.
+// Unfinished implements request.LongOp.
 func (o *forwardedOp) Unfinished() bool { return longOf(o.op) != nil }
 
-// Finish implements dynamo.LongOp. It reads the whole reply into memory, since the reply travels in one message.
-func (o *forwardedOp) Finish(from dynamo.ElementSource) (err error) {
+// Finish implements request.LongOp. It reads the whole reply into memory, since the reply travels in one message.
+func (o *forwardedOp) Finish(from request.ElementSource) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			o.panicked(cause)

@@ -67,7 +67,7 @@ func (x *Executor) RunGroup(g *Group, slot object.Slot) {
 	t := &g.step
 	t.DB, t.body, t.write, t.grouped = g.members[0].DB, &g.body, true, true
 	op, at := command.NewMulti(g.ops, nil).Using(&x.shared.buffers), Location{Slot: slot}
-	x.sequencer().add(&request{t: t, op: op, at: at, decision: x.decide(t, op, at, route.Never), group: g})
+	x.sequencer().add(&runnable{t: t, op: op, at: at, decision: x.decide(t, op, at, route.Never), group: g})
 }
 
 // DiscardGroup gives back a group that will not run.

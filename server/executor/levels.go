@@ -3,7 +3,7 @@ package executor
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/prefix"
 	"github.com/rondokv/rondo/server/command"
@@ -71,7 +71,7 @@ func (l *Levels) SetPolicy(p *Policy) {
 }
 
 // Force overrides all levels, for AT. The caller restores a copy of l afterwards.
-func (l *Levels) Force(level cluster.Level) {
+func (l *Levels) Force(level quorum.Choice) {
 	l.current, l.open = consistency.Levels{Read: level, Write: level}, false
 }
 
@@ -106,7 +106,7 @@ func (l *Levels) forKeys(t *topology.Topology, keys []object.KeyRef, slot object
 }
 
 // levelOf returns the level that decides the path of an operation, and under which it is counted.
-func levelOf(levels consistency.Levels, write bool) cluster.Level {
+func levelOf(levels consistency.Levels, write bool) quorum.Choice {
 	if write {
 		return levels.Write
 	}
@@ -114,24 +114,24 @@ func levelOf(levels consistency.Levels, write bool) cluster.Level {
 }
 
 // stricter returns LINEAR if that is one of the levels. Otherwise it returns the level that guarantees more replicas; a if both guarantee the same.
-func stricter(t *topology.Topology, a, b cluster.Level, slot object.Slot) cluster.Level {
-	if a != b && a.Level != cluster.LevelLinear && (b.Level == cluster.LevelLinear || leastAcks(t, b, slot) > leastAcks(t, a, slot)) {
+func stricter(t *topology.Topology, a, b quorum.Choice, slot object.Slot) quorum.Choice {
+	if a != b && a.Level != quorum.Linear && (b.Level == quorum.Linear || leastAcks(t, b, slot) > leastAcks(t, a, slot)) {
 		return b
 	}
 	return a
 }
 
 // leastAcks returns how many replicas hold a write that was acknowledged at this level, at least.
-func leastAcks(t *topology.Topology, l cluster.Level, slot object.Slot) int {
+func leastAcks(t *topology.Topology, l quorum.Choice, slot object.Slot) int {
 	n := int(t.Place(slot).Replicas)
 	switch {
-	case l.Sloppy || l.Level == cluster.LevelAny:
+	case l.Sloppy || l.Level == quorum.Any:
 		return 0 // hints may have counted
-	case l.Level == cluster.LevelQuorum || l.Level == cluster.LevelEachQuorum || l.Level == cluster.LevelLinear:
+	case l.Level == quorum.Quorum || l.Level == quorum.EachQuorum || l.Level == quorum.Linear:
 		return n/2 + 1
-	case l.Level == cluster.LevelAll:
+	case l.Level == quorum.All:
 		return n
-	case l.Level <= cluster.MaxReplicas:
+	case l.Level <= quorum.MaxReplicas:
 		return int(l.Level)
 	}
 	return 1

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -17,7 +18,7 @@ import (
 // are validated before the commit. See docs/design/node.md#mixed-stages.
 type mixedStage struct {
 	tx        sharedTransaction
-	requests  []request
+	requests  []runnable
 	steps     []order.Step
 	survey    cluster.Survey
 	reads     []unlockedRead // for each key of the survey
@@ -43,11 +44,11 @@ func versionOf(k *object.KeyState) keyVersion {
 	return keyVersion{k.Digest(object.Secret{}), k.Clear, k.Type()}
 }
 
-func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedStage {
+func newMixedStage(x *Executor, requests []runnable, steps []order.Step) *mixedStage {
 	n := len(requests)
 	s := &mixedStage{requests: requests, steps: steps, reads: make([]unlockedRead, 0, n/2)}
 	s.survey = cluster.Survey{Keys: make([]object.KeyRef, 0, n/2), SlotOf: x.shared.slotOf, Level: requests[0].decision.levels.Read, Nearest: true}
-	s.tx.x, s.tx.requests = x, make([]request, 0, n/2+1)
+	s.tx.x, s.tx.requests = x, make([]runnable, 0, n/2+1)
 	s.tx.validation = &span.Validation{Holds: s.unchanged, HomeSlot: steps[n-1].Slot}
 	for i := range requests {
 		if order.Unlocked(steps, i) {
@@ -60,7 +61,7 @@ func newMixedStage(x *Executor, requests []request, steps []order.Step) *mixedSt
 }
 
 // separateUnshareable separates the reads that a stage would have to lock, but cannot. It reports whether there are any.
-func separateUnshareable(x *Executor, requests []request, steps []order.Step) (found bool) {
+func separateUnshareable(x *Executor, requests []runnable, steps []order.Step) (found bool) {
 	for i := range requests {
 		if !steps[i].Write && !requests[i].shareable(x, order.OneSlot) && !order.Unlocked(steps, i) {
 			order.Separate(steps[i : i+1])
@@ -172,8 +173,8 @@ type mixer struct {
 }
 
 // keyOf returns order.Step.Key for a request in one slot. If two keys have the same hash, a read only takes a needless lock.
-func (m *mixer) keyOf(x *Executor, r *request) uint64 {
-	quorum := cluster.Level{Level: cluster.LevelQuorum}
+func (m *mixer) keyOf(x *Executor, r *runnable) uint64 {
+	quorum := quorum.Choice{Level: quorum.Quorum}
 	switch {
 	case r.program != nil || x.Topology.Disputed != 0:
 		return 0
@@ -197,7 +198,7 @@ func (m *mixer) keyOf(x *Executor, r *request) uint64 {
 const maxSurveyedElements = 32
 
 // surveyable reports whether a command needs only the time, its key's row, and elements by name or all elements. A survey gives it no more.
-func (m *mixer) surveyable(r *request) bool {
+func (m *mixer) surveyable(r *runnable) bool {
 	switch r.t.Command.Facts.Name {
 	case "get", "strlen", "exists", "type", "ttl", "pttl":
 		return true

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -36,11 +38,11 @@ func (l *Levels) sameReadLevel(keys []object.KeyRef) bool {
 
 // SurveyLevel returns the level for a cluster.Survey that lets a command leave out some of its keys. It returns false if the command
 // must run on all keys, and Confirm must not be set.
-func (x *Executor) SurveyLevel(keys []object.KeyRef, write bool) (cluster.Level, bool) {
+func (x *Executor) SurveyLevel(keys []object.KeyRef, write bool) (quorum.Choice, bool) {
 	levels := x.Levels.forKeys(nil, keys[:1], 0)
 	for i := 1; i < len(keys) && x.Levels.dependOnKeys(); i++ {
 		if x.Levels.forKeys(nil, keys[i:i+1], 0) != levels {
-			return cluster.Level{}, false
+			return quorum.Choice{}, false
 		}
 	}
 	ok := !x.Topology.Standalone() && !levels.Linear(write) && x.Tracking == nil && x.Topology.Disputed == 0
@@ -69,9 +71,9 @@ type agreedPart Part
 
 func (p *agreedPart) Reads() object.ReadSet { return p.op.Reads() }
 
-func (*agreedPart) Needs() cluster.Needs { return cluster.Needs{} }
+func (*agreedPart) Needs() request.Needs { return request.Needs{} }
 
-func (*agreedPart) Outcome() cluster.Outcome { return cluster.Outcome{} }
+func (*agreedPart) Outcome() request.Outcome { return request.Outcome{} }
 
 func (p *agreedPart) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	p.Reply = p.op.Eval(in, v, m)

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/resp"
@@ -19,8 +21,8 @@ const ErrAfterTimeout resp.Error = "UNAVAILABLE an earlier write of this pipelin
 // ErrClientGone refuses the queued commands of a client that may have repeated them at another node.
 const ErrClientGone resp.Error = "UNAVAILABLE the connection is closed, so the command was not run"
 
-// request is a command, or a Group, that is ready to start.
-type request struct {
+// runnable is a command, or a Group, that is ready to start.
+type runnable struct {
 	t        *Step
 	op       command.Op
 	at       Location
@@ -35,7 +37,7 @@ type request struct {
 // pipelineState is what an executor remembers to keep the order of its commands.
 type pipelineState struct {
 	// The commands that have not started, and their descriptions. They wait for further writes that could share their transaction.
-	requests []request
+	requests []runnable
 	steps    []order.Step
 
 	class   class // of the last queued command
@@ -72,7 +74,7 @@ func (x *Executor) InDoubt() bool { return x.pipeline.timedOut }
 func (q sequencer) mode() order.Mode { return cmp.Or(q.x.Order, q.x.shared.settings.Load().Order) }
 
 // add queues a write, or a read that may share the stage of queued writes. It starts any other read when the order allows it.
-func (q sequencer) add(r *request) {
+func (q sequencer) add(r *runnable) {
 	x := q.x
 	if x.Topology.Standalone() { // its steps take effect when they start
 		if len(x.pending) > 0 {
@@ -98,7 +100,7 @@ func (q sequencer) add(r *request) {
 }
 
 // describe returns the facts of a request that its order depends on.
-func (q sequencer) describe(r *request) order.Step {
+func (q sequencer) describe(r *runnable) order.Step {
 	x, write, levels := q.x, r.t.write, r.decision.levels
 	if r.program != nil {
 		levels = x.Levels.forOp(x.Topology, r.op, r.at.Slot)
@@ -176,7 +178,7 @@ func (q sequencer) flush() {
 	}
 }
 
-func (q sequencer) startAlone(r *request, s *order.Step) {
+func (q sequencer) startAlone(r *runnable, s *order.Step) {
 	refusal := q.await(s)
 	if refusal != "" {
 		r.answer(q.x, refusal.Value())
@@ -188,7 +190,7 @@ func (q sequencer) startAlone(r *request, s *order.Step) {
 
 // runShared runs requests as one transaction, and returns how many of the first requests have their results. 0 means that nothing was stored.
 // Each request must then run by itself, so that it does not get the error of another request.
-func (q sequencer) runShared(requests []request) int {
+func (q sequencer) runShared(requests []runnable) int {
 	refusal := q.await(new(transactionStep()))
 	if refusal != "" {
 		return 0
@@ -200,7 +202,7 @@ func (q sequencer) runShared(requests []request) int {
 
 // runMixed runs a mixed stage, and returns its length. If it returns 0, nothing was stored, and it has changed the steps so that they form
 // other stages.
-func (q sequencer) runMixed(requests []request, steps []order.Step) int {
+func (q sequencer) runMixed(requests []runnable, steps []order.Step) int {
 	if separateUnshareable(q.x, requests, steps) {
 		return 0
 	}
@@ -262,11 +264,11 @@ func mayTakeEffect(c *cluster.Call) bool {
 	if c.Err == nil || !c.Write {
 		return false
 	}
-	_, timeout := errors.AsType[*cluster.TimeoutError](c.Err)
-	return timeout && !cluster.Transient(c.Err)
+	_, timeout := errors.AsType[*request.TimeoutError](c.Err)
+	return timeout && !recovery.Transient(c.Err)
 }
 
-func (r *request) start(x *Executor) {
+func (r *runnable) start(x *Executor) {
 	x.sequencer().nextCommand()
 	if r.program != nil {
 		x.startProgram(r.t, r.program)
@@ -277,13 +279,13 @@ func (r *request) start(x *Executor) {
 }
 
 // answer sets the reply of a request that gets no call of its own.
-func (r *request) answer(x *Executor, reply resp.Value) {
+func (r *runnable) answer(x *Executor, reply resp.Value) {
 	r.t.Reply = reply
 	x.groups.add(r.group)
 }
 
 // overwrite returns order.Step.Overwrite.
-func (r *request) overwrite() string {
+func (r *runnable) overwrite() string {
 	commands := r.t.commands()
 	if r.group == nil {
 		commands = []command.Invocation{r.t.forwarded()}

@@ -3,14 +3,15 @@ package executor
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
 
-var _ dynamo.Recoverable = (*Step)(nil)
+var _ request.Recoverable = (*Step)(nil)
 
 // hasPop reports whether any command of the step is a pop. The commands of its scripts do not count.
 func (t *Step) hasPop() bool {
@@ -38,14 +39,14 @@ func (t *Step) recovery() command.Recovery {
 	return command.NoRecovery
 }
 
-// WantsReceipt implements dynamo.Recoverable. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
+// WantsReceipt implements request.Recoverable. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
 func (t *Step) WantsReceipt() bool {
 	if _, repeats := t.body.(*repeatBody); repeats {
 		return true
 	}
 	switch t.recovery() {
 	case command.ByRepeat:
-		return t.call.WriteLevel == cluster.Level{Level: cluster.LevelQuorum}
+		return t.call.WriteLevel == quorum.Choice{Level: quorum.Quorum}
 	case command.ByRenewal:
 		return command.NewRenewal(t.op, 0) != nil
 	default:
@@ -53,20 +54,20 @@ func (t *Step) WantsReceipt() bool {
 	}
 }
 
-// Abandoned implements dynamo.Recoverable.
+// Abandoned implements request.Recoverable.
 func (t *Step) Abandoned() bool { return t.client != nil && t.client.PeerClosed() }
 
-// Pops implements dynamo.Recoverable.
+// Pops implements request.Recoverable.
 func (t *Step) Pops() bool { return t.recovery() == command.ByRenewal }
 
-// Renewal implements dynamo.Recoverable.
-func (t *Step) Renewal(after object.HLC) cluster.ForwardedOp {
+// Renewal implements request.Recoverable.
+func (t *Step) Renewal(after object.HLC) request.ForwardedOp {
 	op := command.NewRenewal(t.op, after)
 	return &Step{op: op, body: op, events: t.events}
 }
 
-// Repeat implements dynamo.Recoverable.
-func (t *Step) Repeat(after object.HLC, first *cluster.Receipt) dynamo.Repeat {
+// Repeat implements request.Recoverable.
+func (t *Step) Repeat(after object.HLC, first *receipt.Receipt) request.Repeat {
 	b := &repeatBody{first: command.FirstRun{After: after, Reply: resp.Nil()}, write: t}
 	if first != nil {
 		e, reply, _ := cutCopies(first.Reply) // after an error, the reply is empty and gives ErrBadReply
@@ -94,20 +95,20 @@ type repeatStep struct {
 	repeat *repeatBody
 }
 
-var _ dynamo.Repeat = repeatStep{}
+var _ request.Repeat = repeatStep{}
 
 func (r repeatStep) prepare() { r.op = command.NewRepeat(r.repeat.write.op, r.repeat.first) }
 
-// Cover implements dynamo.Repeat.
+// Cover implements request.Repeat.
 func (r repeatStep) Cover(limit object.HLC) {
 	r.repeat.first.Limit = limit
 	r.prepare()
 }
 
-// Confirm implements dynamo.Repeat.
+// Confirm implements request.Repeat.
 func (r repeatStep) Confirm() { r.Reply = r.repeat.first.Reply }
 
-// Excuse implements dynamo.Repeat.
+// Excuse implements request.Repeat.
 func (r repeatStep) Excuse() bool {
 	excuse, _ := command.Undecided(r.Reply)
 	helps := excuse != 0 && excuse != r.repeat.first.Excuse
@@ -121,7 +122,7 @@ func (r repeatStep) AppendReply(dst []byte) []byte {
 	return r.Step.AppendReply(r.effects.appendCopies(dst))
 }
 
-// Decided implements dynamo.Repeat.
+// Decided implements request.Repeat.
 func (r repeatStep) Decided() bool {
 	_, undecided := command.Undecided(r.Reply)
 	return !undecided

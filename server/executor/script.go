@@ -42,7 +42,7 @@ func (x *Executor) RunScript(t *Step, p *command.Program, at Location, options c
 		return
 	}
 	t.write, t.body = t.Command.Write, withOptions(p, options)
-	x.sequencer().add(&request{t: t, op: p, at: x.Locate(p.Reads().Keys), program: p, options: options})
+	x.sequencer().add(&runnable{t: t, op: p, at: x.Locate(p.Reads().Keys), program: p, options: options})
 }
 
 // applyOptions prepares a program for its try in one slot.

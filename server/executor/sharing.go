@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/datatype/object"
@@ -16,7 +17,7 @@ import (
 // sharedTransaction runs consecutive writes of a pipeline as one operation.
 type sharedTransaction struct {
 	x        *Executor
-	requests []request
+	requests []runnable
 	step     Step
 	// validation is set for a mixedStage, whose requests include the reads of written keys.
 	validation *span.Validation
@@ -30,7 +31,7 @@ const maxSharedKeys = 32
 const maxSharedBytes = 2 << 20
 
 // shareable reports whether a command may share a transaction.
-func (r *request) shareable(x *Executor, reach order.Reach) bool {
+func (r *runnable) shareable(x *Executor, reach order.Reach) bool {
 	reads := r.op.Reads()
 	switch p := r.program; {
 	case len(reads.Keys) > maxSharedKeys || reads.Flush != 0 || command.OverLimit(r.op):
@@ -98,7 +99,7 @@ func (tx *sharedTransaction) mayHaveStored() bool {
 	if t.call.Err == nil {
 		return !t.Reply.IsError() || t.Reply.Str == string(ErrBadReply)
 	}
-	if cluster.Transient(t.call.Err) || errors.Is(t.call.Err, span.ErrInvalid) {
+	if recovery.Transient(t.call.Err) || errors.Is(t.call.Err, span.ErrInvalid) {
 		return false
 	}
 	return tx.x.shared.ResultOf(t.call.Err, false).Outcome == Unknown
@@ -122,7 +123,7 @@ func (tx *sharedTransaction) distribute(replies []resp.Value) int {
 	return len(tx.requests)
 }
 
-func (tx *sharedTransaction) answer(r *request, reply resp.Value) {
+func (tx *sharedTransaction) answer(r *runnable, reply resp.Value) {
 	t, whole := r.t, &tx.step
 	t.op, t.level, t.call.Err, t.call.Multi = r.op, whole.level, whole.call.Err, whole.call.Multi
 	r.answer(tx.x, reply)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -14,7 +15,7 @@ import (
 	"github.com/rondokv/rondo/server/tracking"
 )
 
-// Step is one operation of a client, and its reply. It is the cluster.Op that the node runs. Set Invocation, pass the step to an
+// Step is one operation of a client, and its reply. It is the request.Op that the node runs. Set Invocation, pass the step to an
 // Executor, and read the results after Settle. Reset prepares it for the next operation.
 type Step struct {
 	call  cluster.Call
@@ -165,11 +166,11 @@ func (t *Step) kind() int {
 
 // The node calls the methods below.
 
-var _ cluster.Op = (*Step)(nil)
+var _ request.Op = (*Step)(nil)
 
-// Needs implements cluster.Op.
-func (t *Step) Needs() cluster.Needs {
-	needs := cluster.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t, Events: t, Rehearsal: t}
+// Needs implements request.Op.
+func (t *Step) Needs() request.Needs {
+	needs := request.Needs{Bytes: t.call.Bytes, Forward: t, Stored: t, Recovery: t, Guess: t, Compound: t, Events: t, Rehearsal: t}
 	needs.Order = &t.batched.Order
 	if needs.Bytes == 0 { // the call is not filled yet
 		needs.Bytes = t.argumentBytes()
@@ -180,10 +181,10 @@ func (t *Step) Needs() cluster.Needs {
 	return needs
 }
 
-// Reads implements cluster.Op.
+// Reads implements request.Op.
 func (t *Step) Reads() object.ReadSet { return t.op.Reads() }
 
-// Eval implements cluster.Op. After a panic it changes nothing, and replies with ErrInternal.
+// Eval implements request.Op. After a panic it changes nothing, and replies with ErrInternal.
 func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -200,10 +201,10 @@ func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	}
 }
 
-// Searches implements dynamo.Rehearser.
+// Searches implements request.Rehearser.
 func (t *Step) Searches() bool { return command.Searches(t.op) }
 
-// Rehearse implements dynamo.Rehearser.
+// Rehearse implements request.Rehearser.
 func (t *Step) Rehearse(in *object.Input, v *object.View, m *object.Mutation) {
 	rehearse(t.op, in, v, m)
 }
@@ -217,16 +218,16 @@ func rehearse(op command.Op, in *object.Input, v *object.View, m *object.Mutatio
 	op.Eval(in, v, m)
 }
 
-// Outcome implements cluster.Op. A script is never detached, since it may publish the values that it has read.
-func (t *Step) Outcome() cluster.Outcome {
+// Outcome implements request.Op. A script is never detached, since it may publish the values that it has read.
+func (t *Step) Outcome() request.Outcome {
 	if ProgramOf(t.op) != nil {
-		return cluster.Outcome{Left: command.Left(t.op)}
+		return request.Outcome{Left: command.Left(t.op)}
 	}
 	kind := t.Reply.Kind
-	return cluster.Outcome{Detached: kind == resp.KindInt || kind == resp.KindBulks || kind == resp.KindSimple || kind == resp.KindNil}
+	return request.Outcome{Detached: kind == resp.KindInt || kind == resp.KindBulks || kind == resp.KindSimple || kind == resp.KindNil}
 }
 
-// IsCompound implements dynamo.Compounder.
+// IsCompound implements request.Compounder.
 func (t *Step) IsCompound() bool { return command.Compound(t.op) }
 
 // Likely returns the keys that two-phase commit fetches in its first round trip.
@@ -240,8 +241,8 @@ func (t *Step) Stored() {
 	}
 }
 
-// AddEvents implements cluster.Needs.Events.
+// AddEvents implements request.Needs.Events.
 func (t *Step) AddEvents(to *outbox.Events) { command.AddEvents(to, t.op) }
 
-// Author implements dynamo.Storer. The author is the *tracking.Client that has chosen NOLOOP, or nil.
+// Author implements request.Storer. The author is the *tracking.Client that has chosen NOLOOP, or nil.
 func (t *Step) Author() (author any, sole [][]byte) { return t.noLoop, t.soleKeys }

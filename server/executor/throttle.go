@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// Expirer slows down the connections that set expiries. See cluster.Expirer for the contract of each method.
+// Expirer slows down the connections that set expiries. See expiry.Expirer for the contract of each method.
 type Expirer interface {
 	Delay() time.Duration
 	Delays(slot object.Slot) bool

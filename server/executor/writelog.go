@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
@@ -32,14 +35,14 @@ func (h Holders) and(other Holders) Holders {
 }
 
 // holdersAt returns the holders of a write that was acknowledged at a level.
-func holdersAt(t *topology.Topology, l cluster.Level, slot object.Slot) Holders {
+func holdersAt(t *topology.Topology, l quorum.Choice, slot object.Slot) Holders {
 	if l.Sloppy || !l.Level.Local() {
 		return anywhere(leastAcks(t, l, slot))
 	}
 	h := Holders{All: quorum.Majority(int(t.Place(slot).Replicas)), Near: 1}
 	far := func(m topology.Member) bool { return m.DC != t.Members[t.SelfIndex].DC }
 	switch near := t.Datacenter(); {
-	case l.Level == cluster.LevelLocalOne:
+	case l.Level == quorum.LocalOne:
 	case near != nil:
 		h.Near = quorum.Majority(int(near.Place(slot).Replicas))
 	case !slices.ContainsFunc(t.Members, far):
@@ -107,9 +110,9 @@ func holdersAfter(c *cluster.Call, least Holders) (held Holders, stored bool) {
 	if c.Err == nil {
 		return least, true
 	}
-	timeout, timedOut := errors.AsType[*cluster.TimeoutError](c.Err)
+	timeout, timedOut := errors.AsType[*request.TimeoutError](c.Err)
 	switch {
-	case c.Linear() && cluster.Transient(c.Err):
+	case c.Linear() && recovery.Transient(c.Err):
 		return Holders{}, false // its client has got UNAVAILABLE
 	case timedOut && least.Count() > 0:
 		return anywhere(timeout.Acks.Have), true
@@ -148,7 +151,7 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 		if len(keys) == 0 {
 			continue // another client of the same batch has changed the slot
 		}
-		least := max(leastAcks(x.Topology, c.WriteLevel, slot), leastAcks(x.Topology, cluster.Level{Level: cluster.LevelQuorum}, slot))
+		least := max(leastAcks(x.Topology, c.WriteLevel, slot), leastAcks(x.Topology, quorum.Choice{Level: quorum.Quorum}, slot))
 		if c.Err != nil {
 			least = 0 // the acks of a timeout are those of one partition
 		}
@@ -279,9 +282,9 @@ func (x *Executor) Recount(want, timeoutMs int64) Holders {
 // confirm reads the keys of each write that has too few holders, or of all writes, at a level that must include a replica with the write.
 // Such a read succeeds only once that many replicas have the value that it returns. confirm returns the fewest replicas of any write's read.
 func (x *Executor) confirm(want, timeoutMs int64, all bool) (fewest int) {
-	var deadline cluster.Time
+	var deadline timing.Time
 	if timeoutMs > 0 {
-		deadline = x.shared.opt.Node.Time() + cluster.Time(min(timeoutMs, math.MaxInt32))*cluster.Time(time.Millisecond)
+		deadline = x.shared.opt.Node.Time() + timing.Time(min(timeoutMs, math.MaxInt32))*timing.Time(time.Millisecond)
 	}
 	var reads [waitWrites]*Step
 	for i := range x.writes.last {
@@ -293,7 +296,7 @@ func (x *Executor) confirm(want, timeoutMs int64, all bool) (fewest int) {
 		}
 		reads[i] = new(Step)
 		reads[i].call.Deadline, reads[i].call.FixedDeadline = deadline, true
-		level := cluster.Level{Level: cluster.LevelName(need)}
+		level := quorum.Choice{Level: quorum.Level(need)}
 		x.StartRead(reads[i], command.NewWatch(w.keys), consistency.Levels{Read: level, Write: level})
 	}
 	x.Settle()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/routing/topology"
 )
@@ -42,7 +43,7 @@ func TestWaitForgets(t *testing.T) {
 func TestWrittenPartitions(t *testing.T) {
 	x := newExecutor(new(fakeNode))
 	x.Topology = newPair(t, [][]object.NodeID{{1}, {2}, {1}, {2}})
-	level := cluster.Level{Level: cluster.LevelQuorum}
+	level := quorum.Choice{Level: quorum.Quorum}
 	write := func(slot object.Slot) {
 		var c cluster.Call
 		c.WriteLevel = level
@@ -96,8 +97,8 @@ func TestHoldersOfLocalLevels(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i, level := range []cluster.LevelName{cluster.LevelLocalOne, cluster.LevelLocalQuorum} {
-			if got := holdersAt(top, cluster.Level{Level: level}, 0); got != want[i] {
+		for i, level := range []quorum.Level{quorum.LocalOne, quorum.LocalQuorum} {
+			if got := holdersAt(top, quorum.Choice{Level: level}, 0); got != want[i] {
 				t.Errorf("%s at %v: %+v, want %+v", datacenters, level, got, want[i])
 			}
 		}

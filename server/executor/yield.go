@@ -42,7 +42,7 @@ func (x *Executor) yield(c command.Invocation, op command.Op) {
 }
 
 // yield is Executor.yield for a request. A group has a pop only if it begins with one: see waitersComeBetween.
-func (r *request) yield(x *Executor) {
+func (r *runnable) yield(x *Executor) {
 	if g := r.group; g != nil {
 		x.yield(g.body.commands[0], g.ops[0])
 	} else {

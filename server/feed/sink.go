@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
@@ -27,7 +27,7 @@ type Host interface {
 	// Settings returns the settings in force; nil while the feed is off.
 	Settings() *Settings
 	// Run runs the requests at once, and sets their Err. Each has its Op, Slot, Write, Atomic and levels.
-	Run(requests []*dynamo.Request)
+	Run(requests []*request.Request)
 	// Pause waits before a failed append is repeated. It returns false if the node is stopping.
 	Pause(reason error) bool
 	Now() object.HLC
@@ -85,7 +85,7 @@ func (s Sink) appendAll(settings *Settings, streams [][]entry, resetAfter uint64
 
 // appendSome appends the first entries of each stream, and removes the stored entries from streams.
 func (s Sink) appendSome(settings *Settings, streams [][]entry, resetAfter uint64) (failure error) {
-	var requests, trims []*dynamo.Request
+	var requests, trims []*request.Request
 	var numbers []int
 	for n, entries := range streams {
 		if len(entries) > 0 {
@@ -112,17 +112,17 @@ func (s Sink) appendSome(settings *Settings, streams [][]entry, resetAfter uint6
 }
 
 // appending returns the request that appends entries to stream n, and trims it.
-func (s Sink) appending(settings *Settings, n int, entries []entry, resetAfter uint64) *dynamo.Request {
+func (s Sink) appending(settings *Settings, n int, entries []entry, resetAfter uint64) *request.Request {
 	oldest, level := uint64(max(s.Host.Now().UnixMilli()-settings.KeepMillis, 0)), quorum.Choice{Level: quorum.Quorum}
 	key := object.KeyRef{DB: settings.DB, Name: StreamName(n)}
 	op := command.NewFeedAppend(key, oldest, entries)
 	op.SetOptions(command.FeedOptions{MaxBytes: uint64(settings.MaxBytes) / uint64(settings.Streams), ResetAfter: resetAfter})
-	return &dynamo.Request{Op: &operation{op: op}, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
+	return &request.Request{Op: &operation{op: op}, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
 }
 
 // refusal reports whether an operation has failed although its replicas answer.
 func refusal(err error) bool {
-	return err != nil && !errors.As(err, new(*dynamo.TimeoutError)) && !errors.As(err, new(*quorum.UnavailableError))
+	return err != nil && !errors.As(err, new(*request.TimeoutError)) && !errors.As(err, new(*quorum.UnavailableError))
 }
 
 // fitting returns how many of the first entries make one append.
@@ -190,10 +190,10 @@ func nameIn(first, last object.Slot) (name []byte) {
 
 // read reads the versions of some keys, which cover all their elements. It returns the keys that are worth another try.
 func (s Sink) read(subjects []subject, level quorum.Level) (failed []subject) {
-	requests := make([]*dynamo.Request, len(subjects))
+	requests := make([]*request.Request, len(subjects))
 	for i, k := range subjects {
 		op := &operation{op: command.NewWatch([]object.KeyRef{k.key})}
-		requests[i] = &dynamo.Request{Op: op, Slot: s.Layout.Slot(k.key), ReadLevel: quorum.Choice{Level: level}}
+		requests[i] = &request.Request{Op: op, Slot: s.Layout.Slot(k.key), ReadLevel: quorum.Choice{Level: level}}
 	}
 	s.Host.Run(requests)
 	for i, r := range requests {
@@ -204,7 +204,7 @@ func (s Sink) read(subjects []subject, level quorum.Level) (failed []subject) {
 	return failed
 }
 
-// operation is the dynamo.Op of a command without a client.
+// operation is the request.Op of a command without a client.
 type operation struct {
 	op interface {
 		command.Op
@@ -214,8 +214,8 @@ type operation struct {
 }
 
 func (o *operation) Reads() object.ReadSet        { return o.op.Reads() }
-func (o *operation) Needs() dynamo.Needs          { return dynamo.Needs{Forward: o, Compound: o} }
-func (*operation) Outcome() dynamo.Outcome        { return dynamo.Outcome{} }
+func (o *operation) Needs() request.Needs         { return request.Needs{Forward: o, Compound: o} }
+func (*operation) Outcome() request.Outcome       { return request.Outcome{} }
 func (o *operation) IsCompound() bool             { return command.Compound(o.op) }
 func (o *operation) AppendBody(dst []byte) []byte { return o.op.AppendBody(dst) }
 func (*operation) AppendReply(dst []byte) []byte  { return dst }

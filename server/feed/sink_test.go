@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
@@ -24,7 +24,7 @@ var errInjected = errors.New("injected")
 // testHost answers requests in place of a cluster.
 type testHost struct {
 	settings *Settings
-	answer   func(r *dynamo.Request, key string) error
+	answer   func(r *request.Request, key string) error
 	stopping bool
 	pauses   int
 }
@@ -37,7 +37,7 @@ func (h *testHost) Pause(error) bool {
 	return !h.stopping
 }
 
-func (h *testHost) Run(requests []*dynamo.Request) {
+func (h *testHost) Run(requests []*request.Request) {
 	for _, r := range requests {
 		r.Err = h.answer(r, string(r.Op.Reads().Keys[0].Name))
 	}
@@ -128,18 +128,18 @@ func TestOneSlotDatabaseHasOneStreamAndOneFlush(t *testing.T) {
 }
 
 // entriesIn counts the entries of an append.
-func entriesIn(r *dynamo.Request) int {
-	return bytes.Count(r.Op.(dynamo.ForwardedOp).AppendBody(nil), []byte("event"))
+func entriesIn(r *request.Request) int {
+	return bytes.Count(r.Op.(request.ForwardedOp).AppendBody(nil), []byte("event"))
 }
 
 func TestOnlyTheFailedAppendIsRepeated(t *testing.T) {
 	h, appended := newHost(), map[string]int{}
-	h.answer = func(r *dynamo.Request, key string) error {
+	h.answer = func(r *request.Request, key string) error {
 		switch {
 		case key == "rondo:feed:0" && h.pauses == 0:
 			return errInjected
 		case key == "rondo:feed:0" && h.pauses == 1:
-			r.Op.(dynamo.ForwardedOp).TakeReply(resp.AppendCompact(nil, new(resp.Err("WRONGTYPE"))))
+			r.Op.(request.ForwardedOp).TakeReply(resp.AppendCompact(nil, new(resp.Err("WRONGTYPE"))))
 		default:
 			appended[key] += entriesIn(r)
 		}
@@ -153,11 +153,11 @@ func TestOnlyTheFailedAppendIsRepeated(t *testing.T) {
 
 func TestFailingDeliveryEnds(t *testing.T) {
 	h, records := newHost(), []outbox.Record{setOf(0, "a")}
-	h.stopping, h.answer = true, func(*dynamo.Request, string) error { return errInjected }
+	h.stopping, h.answer = true, func(*request.Request, string) error { return errInjected }
 	if err := (Sink{Host: h}).Deliver(records); !errors.Is(err, errInjected) {
 		t.Errorf("a stopping node must keep its records: %v", err)
 	}
-	h.stopping, h.answer = false, func(*dynamo.Request, string) error {
+	h.stopping, h.answer = false, func(*request.Request, string) error {
 		h.settings = nil
 		return errInjected
 	}
@@ -176,7 +176,7 @@ func TestAppendsAreLimited(t *testing.T) {
 	} {
 		var sizes []int
 		h := newHost()
-		h.answer = func(r *dynamo.Request, _ string) error {
+		h.answer = func(r *request.Request, _ string) error {
 			sizes = append(sizes, entriesIn(r))
 			return nil
 		}
@@ -188,7 +188,7 @@ func TestAppendsAreLimited(t *testing.T) {
 
 func TestConfirmAsksAllReplicasAndThenAQuorum(t *testing.T) {
 	h, reads := newHost(), map[string]int{}
-	h.answer = func(r *dynamo.Request, key string) error {
+	h.answer = func(r *request.Request, key string) error {
 		if r.Slot/16 == 1 {
 			key = "flushed"
 		}
@@ -206,10 +206,10 @@ func TestConfirmAsksAllReplicasAndThenAQuorum(t *testing.T) {
 
 func TestFullDiskStillTrims(t *testing.T) {
 	h, trimmed := newHost(), false
-	h.answer = func(r *dynamo.Request, _ string) error {
+	h.answer = func(r *request.Request, _ string) error {
 		h.stopping = h.pauses > 0
 		if trimmed = trimmed || entriesIn(r) == 0; !trimmed {
-			return dynamo.ErrDiskFull
+			return request.ErrDiskFull
 		}
 		return nil
 	}

@@ -1,9 +1,9 @@
 package info
 
 import (
-	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/admission"
@@ -60,7 +60,7 @@ type Node interface {
 	ttlSampler
 	Identity() (object.NodeID, object.Incarnation)
 	DataBytes() int64
-	Expirer() *cluster.Expirer
+	Expirer() *expiry.Expirer
 	Evictor() *evict.Evictor
 }
 

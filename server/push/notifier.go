@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
@@ -194,20 +194,20 @@ func (n *Notifier) notify(name string, key object.KeyRef, tag Tag) {
 }
 
 // Removed publishes the events of an expiry or an eviction.
-func (n *Notifier) Removed(r cluster.Removal) {
+func (n *Notifier) Removed(r expiry.Removal) {
 	notify := func(class command.EventClass, name string) {
 		if n.Classes()&class != 0 {
 			n.notify(name, r.Key, Tag{Order: n.Sendable(r.Order)})
 		}
 	}
 	switch r.Cause {
-	case cluster.KeyExpired:
+	case expiry.KeyExpired:
 		notify(command.EventExpired, "expired")
-	case cluster.KeyEvicted:
+	case expiry.KeyEvicted:
 		notify(command.EventEvicted, "evicted")
-	case cluster.FieldsExpired:
+	case expiry.FieldsExpired:
 		notify(command.EventHash, "hexpired")
-	case cluster.LastFieldsExpired:
+	case expiry.LastFieldsExpired:
 		notify(command.EventHash, "hexpired")
 		notify(command.EventGeneric, "del")
 	}

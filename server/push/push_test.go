@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace/expiry"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/conn"
@@ -173,7 +173,7 @@ func TestNotifierFollowsItsSetting(t *testing.T) {
 		)
 		for setting, want := range map[string]string{"A": "", "KEg": "", "Kx": byKey, "EA": byEvent, "KEx": byKey + byEvent} {
 			n.Configure(setting)
-			n.Removed(cluster.Removal{Key: object.KeyRef{DB: 3, Name: []byte("k")}, Cause: cluster.KeyExpired})
+			n.Removed(expiry.Removal{Key: object.KeyRef{DB: 3, Name: []byte("k")}, Cause: expiry.KeyExpired})
 			c.want(t, want)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
@@ -22,9 +23,9 @@ type op struct {
 
 func (o op) Eval(in *object.Input, v *object.View, m *object.Mutation) { o.Op.Eval(in, v, m) }
 
-// op is a cluster.Op, like the operations of the server.
-func (op) Needs() cluster.Needs     { return cluster.Needs{} }
-func (op) Outcome() cluster.Outcome { return cluster.Outcome{} }
+// op is a request.Op, like the operations of the server.
+func (op) Needs() request.Needs     { return request.Needs{} }
+func (op) Outcome() request.Outcome { return request.Outcome{} }
 
 func openStore(b testing.TB) *engine.Store {
 	b.Helper()

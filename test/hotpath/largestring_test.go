@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
@@ -33,8 +34,8 @@ type textOp struct {
 	text string
 }
 
-func (*textOp) Needs() cluster.Needs     { return cluster.Needs{} }
-func (*textOp) Outcome() cluster.Outcome { return cluster.Outcome{} }
+func (*textOp) Needs() request.Needs     { return request.Needs{} }
+func (*textOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o *textOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.text = o.Op.Eval(in, v, m).Str

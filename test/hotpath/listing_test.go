@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
@@ -123,7 +124,7 @@ func TestListingReadsNoLongStrings(t *testing.T) {
 		}
 		n.wantListed(fmt.Sprintf("after %.14s", change.format), 1, 1, 7, 1000)
 	}
-	err := n.Flush(keyspace.All, 1, cluster.Level{})
+	err := n.Flush(keyspace.All, 1, quorum.Choice{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -58,7 +59,7 @@ func (a *audits) beforeLastRounds() {
 	}
 }
 
-func auditHasStep(s dynamo.AuditStatus) bool {
+func auditHasStep(s repair.AuditStatus) bool {
 	return s.Unsaved || s.Unswept || s.Passing && !s.Comparing || s.Needed && s.Possible && !s.Passing
 }
 

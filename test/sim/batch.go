@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 	product "github.com/rondokv/rondo/server/command"
 )
@@ -12,8 +12,8 @@ type batchOp struct {
 	members []*op
 }
 
-// batchOf is dynamo.Options.Batch. By the batch's clock some members are slow, so the batch leaves the later members out.
-func (n *node) batchOf(ops []dynamo.Op) (dynamo.Op, int) {
+// batchOf is local.Options.Batch. By the batch's clock some members are slow, so the batch leaves the later members out.
+func (n *node) batchOf(ops []request.Op) (request.Op, int) {
 	b := new(batchOp)
 	var members []product.Member
 	for _, each := range ops {
@@ -36,15 +36,15 @@ func (n *node) batchOf(ops []dynamo.Op) (dynamo.Op, int) {
 	return b, b.Len()
 }
 
-// Needs implements dynamo.Op.
-func (b *batchOp) Needs() dynamo.Needs {
-	return dynamo.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
+// Needs implements request.Op.
+func (b *batchOp) Needs() request.Needs {
+	return request.Needs{Guess: b, Discovery: b, Compound: b, Events: b}
 }
 
-// Outcome implements dynamo.Op.
-func (b *batchOp) Outcome() dynamo.Outcome { return dynamo.Outcome{Batch: true, Members: b.Len()} }
+// Outcome implements request.Op.
+func (b *batchOp) Outcome() request.Outcome { return request.Outcome{Batch: true, Members: b.Len()} }
 
-// Eval implements dynamo.Op.
+// Eval implements request.Op.
 func (b *batchOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	p, members := &pass{batched: true}, b.members[:b.Len()]
 	for _, o := range members {

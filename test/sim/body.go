@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/multislot/home"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -30,7 +30,7 @@ func (r *record) appendHeader(dst []byte, after object.HLC) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(r.id)), uint64(after))
 }
 
-// AppendBody implements dynamo.ForwardedOp.
+// AppendBody implements request.ForwardedOp.
 func (o *op) AppendBody(dst []byte) []byte {
 	dst = o.rec.appendHeader(dst, 0)
 	switch o.rec.form() {
@@ -61,8 +61,8 @@ func (o *op) invocations() []product.Invocation {
 	return all
 }
 
-// Parse implements dynamo.Host.
-func (n *node) Parse(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
+// Parse implements local.Host.
+func (n *node) Parse(slot object.Slot, body []byte) (request.ForwardedOp, error) {
 	if id, rest := cutUvarint(body); id == sinkID {
 		return n.w.parseSinkOp(slot, rest)
 	}
@@ -141,7 +141,7 @@ type sentReply struct {
 	text    []byte // in RESP3
 }
 
-// AppendReply implements dynamo.ForwardedOp.
+// AppendReply implements request.ForwardedOp.
 func (o *op) AppendReply(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(o.w.replies)))
 	o.w.replies = append(o.w.replies, sentReply{o.rec, o.results, o.reply.AppendTo(nil, 3)})
@@ -158,7 +158,7 @@ func (o *op) decode(b []byte) resp.Value {
 	return reply
 }
 
-// TakeReply implements dynamo.ForwardedOp.
+// TakeReply implements request.ForwardedOp.
 func (o *op) TakeReply(b []byte) {
 	i, _ := cutUvarint(b)
 	reply := o.decode(b)

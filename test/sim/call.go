@@ -3,6 +3,7 @@ package sim
 import (
 	"github.com/rondokv/rondo/cluster/clock/hlc"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -12,7 +13,7 @@ import (
 
 // call is an operation in one slot, and the operation.Host of its machine. It waits and steps the core, and the machine decides.
 type call struct {
-	dynamo.Request
+	request.Request
 	machine operation.Machine
 	view    operation.Node
 
@@ -21,13 +22,13 @@ type call struct {
 	task *task // runs the machine
 	part int
 
-	core    *dynamo.Request // the core's copy; nil: the next try makes it
-	pending *coreTry        // nil: none
-	granted Time            // how far the core has moved the deadline
+	core    *request.Request // the core's copy; nil: the next try makes it
+	pending *coreTry         // nil: none
+	granted Time             // how far the core has moved the deadline
 }
 
 // newCall returns a call whose timeout begins now.
-func (t *task) newCall(rec *record, r dynamo.Request) *call {
+func (t *task) newCall(rec *record, r request.Request) *call {
 	n := t.node
 	c := &call{Request: r, rec: rec, node: n, task: t, part: n.w.partitionOf(r.Slot)}
 	c.view = operation.Node{
@@ -52,7 +53,7 @@ func (c *call) run() (recoverable bool) {
 func (c *call) Begin(now Time) {
 	n := c.node
 	if c.core == nil {
-		c.core = new(dynamo.Request)
+		c.core = new(request.Request)
 	}
 	operation.Lend(&c.Request, c.core)
 	try := &coreTry{node: n, rec: c.rec, req: c.core, began: n.w.now, deadline: c.Deadline}
@@ -112,7 +113,7 @@ func (c *call) Abandon() error {
 // diskTimeout returns the error of a call that is not durable at its deadline.
 func (c *call) diskTimeout() error {
 	c.node.w.totals.diskTimeouts++
-	return &dynamo.TimeoutError{Acks: quorum.Count{Need: 1, Of: len(c.view.Ring().Lookup(ring.Slot(c.Slot)))}}
+	return &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: len(c.view.Ring().Lookup(ring.Slot(c.Slot)))}}
 }
 
 // Commit implements operation.Disk. The simulated disk syncs without being asked.
@@ -143,7 +144,7 @@ func (c *call) AwaitCeiling() error {
 		takes, left := w.plan.syncMean+w.disk.around(10*millisecond), max(c.Deadline-n.time(), 0)
 		c.task.Sleep(min(takes, left))
 		if takes > left {
-			return dynamo.ErrClockCeiling
+			return request.ErrClockCeiling
 		}
 	}
 	return n.clock.MakeRoom(hlc.Margin)

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
@@ -251,7 +251,7 @@ func (c *client) answered(rec *record) {
 	if rec.outcome == refused {
 		// A run is about what happened: refusals hardly count, but clients back off.
 		pause = Time(c.r.IntN(20)) * millisecond
-		if _, timedOut := errors.AsType[*dynamo.TimeoutError](rec.err); c.r.chance(0.8) && !timedOut {
+		if _, timedOut := errors.AsType[*request.TimeoutError](rec.err); c.r.chance(0.8) && !timedOut {
 			c.w.opsLeft++
 		}
 		if c.r.chance(c.w.plan.retry) && c.w.plan.groupOf(rec.commands[0].key) == nil {
@@ -305,7 +305,7 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 	rec.atomic = chosen.Atomic
 	t := &task{node: n, rec: rec, timeout: rec.timeout}
 	c := &clientCall{op: w.newOp(rec), client: cl, timesOut: n.time() + rec.timeout}
-	c.call = t.newCall(rec, dynamo.Request{
+	c.call = t.newCall(rec, request.Request{
 		Op: c.op, Slot: w.plan.keys[rec.commands[0].key].slot, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1],
 		Route: chosen, Atomic: chosen.Atomic, Aside: rec.commands[0].verb.sweeps(),
 	})
@@ -349,7 +349,7 @@ func (c *clientCall) wantsRecovery() bool {
 	if p := c.node.w.plan; p.has(featureRecovery) || p.onlyHiccups || p.isStrict(c.rec) {
 		return true
 	}
-	timeout, ok := errors.AsType[*dynamo.TimeoutError](c.Err)
+	timeout, ok := errors.AsType[*request.TimeoutError](c.Err)
 	return ok && timeout.Attempt.Ring != nil && c.rec.id%4 != 0
 }
 

@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 )
 
 // Time is virtual time in nanoseconds since the start of the run.
-type Time = dynamo.Time
+type Time = timing.Time
 
 // Units of Time.
 const (
 	microsecond Time = 1e3
-	millisecond      = dynamo.Millisecond
+	millisecond      = timing.Millisecond
 	second           = 1000 * millisecond
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 )
 
 // coreTry is a request that the core has got.
@@ -14,7 +14,7 @@ import (
 type coreTry struct {
 	node     *node
 	rec      *record
-	req      *dynamo.Request
+	req      *request.Request
 	began    Time
 	deadline Time // of req, when its call last looked
 	ended    bool
@@ -25,7 +25,7 @@ type coreTry struct {
 const slack = 50 * millisecond
 
 // done handles a request that the core has finished.
-func (n *node) done(req *dynamo.Request) {
+func (n *node) done(req *request.Request) {
 	i := slices.IndexFunc(n.tries, func(t *coreTry) bool { return t.req == req })
 	if i < 0 {
 		n.w.fail("I12 answers", -1, "node %d answers a request twice, or one that it was not given", n.index)
@@ -37,7 +37,7 @@ func (n *node) done(req *dynamo.Request) {
 func (t *coreTry) end() {
 	n := t.node
 	t.ended, n.tries = true, slices.DeleteFunc(n.tries, func(o *coreTry) bool { return o == t })
-	n.w.totals.Ceilings += b2u(errors.Is(t.req.Err, dynamo.ErrClockCeiling))
+	n.w.totals.Ceilings += b2u(errors.Is(t.req.Err, request.ErrClockCeiling))
 	t.checkInTime()
 	if t.wake != nil {
 		t.wake()

@@ -3,7 +3,7 @@ package sim
 import (
 	"strconv"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
@@ -32,7 +32,7 @@ func (e *evaluation) expect(want *object.Mutation) resp.Value {
 	case verbHSetBlind:
 		want.SetElement(0, subOf(c), e.speller.value(c))
 	case verbSweep:
-		new(dynamo.ExpiryOp).Eval(e.in, &object.View{Keys: []object.KeyState{*e.key}}, want)
+		new(request.ExpiryOp).Eval(e.in, &object.View{Keys: []object.KeyState{*e.key}}, want)
 	case verbHSweep:
 		runSweep(c, e.res, e.key, want)
 	}

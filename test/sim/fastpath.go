@@ -2,6 +2,8 @@ package sim
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
@@ -45,7 +47,7 @@ func (d *fastDriver) Store(r *dynamo.Ready) error {
 }
 
 // Send implements dynamo.FastDriver.
-func (d *fastDriver) Send(e dynamo.Envelope) bool {
+func (d *fastDriver) Send(e local.Envelope) bool {
 	if d.path.CopiedBytes > 0 {
 		var err error
 		if e.Message, err = wire.Decode(wire.AppendFrame(nil, e.Message)); err != nil {
@@ -57,7 +59,7 @@ func (d *fastDriver) Send(e dynamo.Envelope) bool {
 }
 
 // Done implements dynamo.FastDriver.
-func (d *fastDriver) Done(r *dynamo.Request) {
+func (d *fastDriver) Done(r *request.Request) {
 	d.node.w.totals.effects[fastAnswers]++
 	d.node.done(r)
 }

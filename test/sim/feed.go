@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
@@ -129,10 +129,10 @@ func (s severalKeys) Events() (all []product.Event) {
 	return all
 }
 
-// AddEvents implements dynamo.Needs.Events.
+// AddEvents implements request.Needs.Events.
 func (o *op) AddEvents(to *outbox.Events) { product.AddEvents(to, o.real) }
 
-// AddEvents implements dynamo.Needs.Events. A renewal has no events.
+// AddEvents implements request.Needs.Events. A renewal has no events.
 func (o *coverOp) AddEvents(to *outbox.Events) {
 	if !o.Pops() {
 		o.op.AddEvents(to)
@@ -160,19 +160,19 @@ func (h feedHost) Now() object.HLC          { return h.task.Now() }
 
 // Run starts no more requests at once than a partition admits. A real node admits many windows of the sink's reads, but a plan may admit
 // fewer operations than one record has keys. That record would never be confirmed.
-func (h feedHost) Run(requests []*dynamo.Request) {
+func (h feedHost) Run(requests []*request.Request) {
 	window := cmp.Or(h.task.node.w.plan.limits.InFlight, math.MaxInt)
 	for some := range slices.Chunk(requests, window) {
 		h.runAtOnce(some)
 	}
 }
 
-func (h feedHost) runAtOnce(requests []*dynamo.Request) {
+func (h feedHost) runAtOnce(requests []*request.Request) {
 	t, w := h.task, h.task.node.w
 	calls := make([]*call, len(requests))
 	for i, r := range requests {
 		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return w.partitionOf(k.slot) == w.partitionOf(r.Slot) })
-		calls[i] = t.newCall(t.stepRecord(key), dynamo.Request{
+		calls[i] = t.newCall(t.stepRecord(key), request.Request{
 			Op: &sinkOp{compoundOp: r.Op.(compoundOp)}, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
 		})
 		calls[i].machine.Start(t.Time())
@@ -190,18 +190,18 @@ func (h feedHost) runAtOnce(requests []*dynamo.Request) {
 const sinkID = math.MaxUint32
 
 type compoundOp interface {
-	dynamo.ForwardedOp
+	request.ForwardedOp
 	IsCompound() bool
 }
 
 // sinkOp adds the simulator's header to the body of a sink's operation.
 type sinkOp struct {
 	compoundOp
-	dynamo.NoRepeat // an append is a transaction
+	request.NoRepeat // an append is a transaction
 }
 
-func (o *sinkOp) Needs() dynamo.Needs   { return dynamo.Needs{Forward: o, Compound: o, Recovery: o} }
-func (*sinkOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+func (o *sinkOp) Needs() request.Needs   { return request.Needs{Forward: o, Compound: o, Recovery: o} }
+func (*sinkOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (*sinkOp) Abandoned() bool { return false }
 
@@ -209,7 +209,7 @@ func (o *sinkOp) AppendBody(dst []byte) []byte {
 	return o.compoundOp.AppendBody(binary.AppendUvarint(dst, sinkID))
 }
 
-func (w *world) parseSinkOp(slot object.Slot, body []byte) (dynamo.ForwardedOp, error) {
+func (w *world) parseSinkOp(slot object.Slot, body []byte) (request.ForwardedOp, error) {
 	parsed, err := product.ParseBody(w.table, layout, slot, body)
 	if err != nil {
 		w.fail("I66 forward", -1, "an operation of the feed: %v", err)
@@ -224,8 +224,8 @@ type parsedOp struct {
 	body, reply []byte
 }
 
-func (o *parsedOp) Needs() dynamo.Needs           { return dynamo.Needs{Forward: o} }
-func (*parsedOp) Outcome() dynamo.Outcome         { return dynamo.Outcome{} }
+func (o *parsedOp) Needs() request.Needs          { return request.Needs{Forward: o} }
+func (*parsedOp) Outcome() request.Outcome        { return request.Outcome{} }
 func (o *parsedOp) IsCompound() bool              { return product.Compound(o.Op) }
 func (o *parsedOp) AppendBody(dst []byte) []byte  { return append(dst, o.body...) }
 func (o *parsedOp) AppendReply(dst []byte) []byte { return append(dst, o.reply...) }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/span"
 )
 
@@ -83,7 +84,7 @@ func (n *node) scatterBacklog(r rng) {
 func (w *world) checkUnharmed(rec *record) {
 	flush := rec.commands[0].verb == verbFlush
 	plain := rec.write && !rec.atomic && rec.levels[1] != atLinear && !flush
-	if timeout, ok := errors.AsType[*dynamo.TimeoutError](rec.err); ok && flush && timeout.Progress != dynamo.NotStarted && rec.finished-rec.invoked < w.plan.deadline*3/4 {
+	if timeout, ok := errors.AsType[*request.TimeoutError](rec.err); ok && flush && timeout.Progress != request.NotStarted && rec.finished-rec.invoked < w.plan.deadline*3/4 {
 		return // a real node repeats it
 	}
 	if !w.plan.onlyHiccups || !rec.byDefault() || plain && !w.plan.isStrict(rec) || rec.commands[0].verb.sweeps() {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/multislot/home"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -63,17 +64,17 @@ func (c *client) coordinate(n *node, rec *record) {
 	})
 }
 
-// recoveredHomeOp implements dynamo.Recoverable.
+// recoveredHomeOp implements request.Recoverable.
 type recoveredHomeOp struct {
-	*dynamo.HomeOp
-	dynamo.NoRepeat
+	*request.HomeOp
+	request.NoRepeat
 }
 
 func (recoveredHomeOp) Abandoned() bool { return false }
 
 // sendHome is home.Coordinator.Send.
-func (t *task) sendHome(req *dynamo.Request, _ dynamo.Op) error {
-	o, counts := req.Op.(*dynamo.HomeOp), &t.node.w.totals.homes
+func (t *task) sendHome(req *request.Request, _ request.Op) error {
+	o, counts := req.Op.(*request.HomeOp), &t.node.w.totals.homes
 	c := t.newCall(t.stepRecord(t.rec.commands[0].key), *req)
 	recoverable := c.run()
 	if recoverable {
@@ -86,7 +87,7 @@ func (t *task) sendHome(req *dynamo.Request, _ dynamo.Op) error {
 	return err
 }
 
-// serveHome handles a dynamo.EventHome.
+// serveHome handles a local.EventHome.
 func (t *task) serveHome(b *dynamo.HomeBatch) {
 	n := t.node
 	var replies [][]byte

@@ -5,7 +5,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// The methods of dynamo.Host.
+// The methods of local.Host.
 
 // Get returns a row. In some runs it copies it into dst, so that a core which keeps rows beyond their time is found out.
 func (n *node) Get(dst, key []byte) ([]byte, error) {

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/maintain/bulkload"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -35,7 +37,7 @@ type loading struct {
 	emptyBelow object.Slot // during an answer: the slots from the last snapshot up to this slot have no rows
 }
 
-func (t *transfer) loadingOf(n *node, part int) *loading {
+func (t *transferState) loadingOf(n *node, part int) *loading {
 	if t.loading == nil {
 		r := n.w.plan.rng("load", n.index, int(n.life), part)
 		t.loading = &loading{Rows: n.store, n: n, part: part, r: r, sources: map[*node]*bulkload.Source{}}
@@ -43,7 +45,7 @@ func (t *transfer) loadingOf(n *node, part int) *loading {
 	return t.loading
 }
 
-func (l *loading) Step(fn func(*dynamo.Loading, dynamo.Time) error) (err error) {
+func (l *loading) Step(fn func(*dynamo.Loading, timing.Time) error) (err error) {
 	l.n.step(l.part, func(part *dynamo.Partition) { err = fn(&part.Load, l.n.time()) })
 	return err
 }
@@ -55,7 +57,7 @@ func (l *loading) Alive(id object.NodeID) bool     { return l.n.Alive(id) }
 func (l *loading) Random() uint64                  { return l.r.Uint64() }
 func (*loading) Yield()                            {}
 
-func (l *loading) Offer(epoch ring.Epoch, rows, bytes int) (dynamo.LoadOffer, error) {
+func (l *loading) Offer(epoch ring.Epoch, rows, bytes int) (transfer.LoadOffer, error) {
 	return l.n.parts[l.part].Load.Offer(epoch, rows, bytes)
 }
 
@@ -168,7 +170,7 @@ func (l *loading) take(page []byte, source loadState) {
 		loadCheck{l.n, l.part}.checkAdopted(source)
 		l.rest = 0
 	} else {
-		l.rest = backoff.Doubling[dynamo.Time]{First: firstLoadRest, Longest: longestLoadRest}.Next(l.rest)
+		l.rest = backoff.Doubling[timing.Time]{First: firstLoadRest, Longest: longestLoadRest}.Next(l.rest)
 	}
 	if l.n.w.phase == chaos && l.r.chance(0.1) {
 		err = errLoadInterrupted

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
@@ -38,7 +39,7 @@ type membership struct {
 	quietUntil Time // its progress is not told before
 	dawdles    Time // it copies nothing before
 
-	transfers []transfer
+	transfers []transferState
 }
 
 // appear starts a node for the first time.
@@ -85,8 +86,8 @@ func (n *node) makeParts(d *ring.Document) {
 	n.timers = make([]Time, r.Partitions())
 	n.durable = make([]uint64, r.Partitions())
 	n.works = make([]ring.Epoch, r.Partitions())
-	n.transfers = make([]transfer, r.Partitions())
-	opts := dynamo.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
+	n.transfers = make([]transferState, r.Partitions())
+	opts := local.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	opts.Sickness, opts.Overdue, opts.HeldDown = n.sicknessOf, n.overdue, n.holdsDown
 	if w.plan.has(featureLate) || w.plan.has(featureHiccups) {
@@ -191,7 +192,7 @@ func (n *node) act(rd epoch.Ready) {
 	for _, e := range rd.Messages {
 		w.checkSaid(n, e.Body)
 		m := &wire.Ring{Header: wire.Header{Epoch: uint64(n.epoch())}, Body: e.Body}
-		w.send(n, dynamo.Envelope{To: object.NodeID(e.To), Message: m})
+		w.send(n, local.Envelope{To: object.NodeID(e.To), Message: m})
 	}
 	if d := rd.Adopt; d != nil {
 		n.adopt(d)

@@ -11,7 +11,7 @@ import (
 // In a mixed run, transactions over several slots use the clients' ordinary keys. So they meet flushes, expiry, pages, siblings and
 // writes at every level, and all checks of single keys apply to them.
 
-// mixedLongBytes is dynamo.Limits.LongBytes in a mixed run. A padded value is longer.
+// mixedLongBytes is local.Limits.LongBytes in a mixed run. A padded value is longer.
 const mixedLongBytes = 4 << 10
 
 // mix spreads the clients' keys over slots, and turns some hashes into paged strings.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/ring/rollback"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -49,10 +50,10 @@ type parcel struct {
 }
 
 func (n *node) send(to object.NodeID, m wire.Message) {
-	n.w.send(n, dynamo.Envelope{To: to, Message: m})
+	n.w.send(n, local.Envelope{To: to, Message: m})
 }
 
-func (w *world) send(from *node, e dynamo.Envelope) {
+func (w *world) send(from *node, e local.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.countMessage(kind)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
 	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/operation/turn"
@@ -356,18 +357,18 @@ func (n *node) ready(p int) (more bool) {
 	}
 	for i := range r.Events {
 		switch e := &r.Events[i]; e.Kind {
-		case dynamo.EventCorrupt:
+		case local.EventCorrupt:
 			w.fail("I7 unique", -1, "node %d: corrupt %s from %016x: %v", n.index, e.Ref.Name, uint64(e.Peer), e.Err)
-		case dynamo.EventLostRow:
+		case local.EventLostRow:
 			w.audits.reported(n, e)
-		case dynamo.EventDrift:
+		case local.EventDrift:
 			w.totals.Drifts++
-		case dynamo.EventNewer:
+		case local.EventNewer:
 			newer = e
-		case dynamo.EventHome:
+		case local.EventHome:
 			t := &task{node: n, timeout: n.w.plan.deadline}
 			t.serveHome(e.Batch)
-		case dynamo.EventDoubt:
+		case local.EventDoubt:
 			n.resolve(e.Entry)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/jsonvalue"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/stream"
@@ -29,7 +29,7 @@ type op struct {
 	reply   resp.Value // likewise
 }
 
-var _ dynamo.Op = (*op)(nil)
+var _ request.Op = (*op)(nil)
 
 // result is what one command of an operation came to.
 type result struct {
@@ -75,9 +75,9 @@ func (o *op) program() *product.Program {
 	return p
 }
 
-// Needs implements dynamo.Op. As on a real node, a sweep cannot be forwarded: a Forward does not carry Request.Aside.
-func (o *op) Needs() dynamo.Needs {
-	needs := dynamo.Needs{Forward: o, Recovery: o, Compound: o, Events: o}
+// Needs implements request.Op. As on a real node, a sweep cannot be forwarded: a Forward does not carry Request.Aside.
+func (o *op) Needs() request.Needs {
+	needs := request.Needs{Forward: o, Recovery: o, Compound: o, Events: o}
 	if o.rec.commands[0].verb.sweeps() {
 		needs.Forward = nil
 	}
@@ -87,16 +87,16 @@ func (o *op) Needs() dynamo.Needs {
 	return needs
 }
 
-// IsCompound implements dynamo.Compounder.
+// IsCompound implements request.Compounder.
 func (o *op) IsCompound() bool { return product.Compound(o.real) }
 
-// Outcome implements dynamo.Op.
-func (*op) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+// Outcome implements request.Op.
+func (*op) Outcome() request.Outcome { return request.Outcome{} }
 
 // SlotOf implements home.Op.
 func (*op) SlotOf(ref object.KeyRef) object.Slot { return layout.Slot(ref) }
 
-// Reads implements dynamo.Op.
+// Reads implements request.Op.
 func (o *op) Reads() object.ReadSet {
 	rs := o.real.Reads()
 	if o.lacksStamps {
@@ -107,7 +107,7 @@ func (o *op) Reads() object.ReadSet {
 	return rs
 }
 
-// Eval implements dynamo.Op.
+// Eval implements request.Op.
 func (o *op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	if o.lacksStamps {
 		o.lacksStamps = false

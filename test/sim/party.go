@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -130,7 +130,7 @@ func (ps parties) strandHint(key int, keeper *node) {
 func (ps parties) checkPurge(m wire.Message) {
 	w := ps.w
 	ask, ok := m.(*wire.Ask)
-	if !ok || ask.What != dynamo.AskRound || ask.Body[0] != roundPurges || ring.Epoch(ask.Epoch) != w.doc.Epoch {
+	if !ok || ask.What != repair.AskRound || ask.Body[0] != roundPurges || ring.Epoch(ask.Epoch) != w.doc.Epoch {
 		return
 	}
 	for _, member := range w.doc.Members {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
@@ -126,7 +126,7 @@ type plan struct {
 
 	rounds    Time // how often deletion rounds begin; 0: only at the end
 	unread    bool // the last round comes before each key is read
-	limits    dynamo.Limits
+	limits    local.Limits
 	hintBytes int // of hints that a node takes; 0: any number
 	faults    [faultKinds]faultPlan
 	early     FaultSet // the recipes among the faults that begin before the storm
@@ -365,7 +365,7 @@ func (p *plan) drawClocks(r rng) {
 }
 
 func (p *plan) drawLimits(r rng) {
-	p.limits = dynamo.Limits{
+	p.limits = local.Limits{
 		InFlight: oneOf(r, 0, 0, 0, 3), Speculate: oneOf(r, 0, millisecond, 50*millisecond), RepairOneIn: oneOf(r, 0, 1, 4),
 		HintTimeout: oneOf(r, 0, 50*millisecond), ReplayTimeout: oneOf(r, 0, 100*millisecond), ReplayRows: oneOf(r, 0, 1, 2),
 	}

@@ -133,7 +133,7 @@ func (d *diskFaults) end() {
 	}
 }
 
-// diskView implements dynamo.Disks for a node.
+// diskView implements local.Disks for a node.
 type diskView struct{ n *node }
 
 func (v diskView) Full(id object.NodeID) bool {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 )
 
@@ -23,7 +23,7 @@ func (p *plan) stageFailovers(r rng, without FaultSet) {
 	p.hurried, p.unasked, p.skew, p.rate, p.hintBytes = 0, false, 0, 0, 0
 	p.netMin, p.netMean, p.syncMean = 100*microsecond, r.log(100*microsecond, 2*millisecond), r.log(50*microsecond, millisecond)
 	p.detect, p.maxDrift = r.log(10*millisecond, 40*millisecond), 60*second // each start moves clocks on
-	p.limits.InFlight, p.limits.Speculate = 0, dynamo.Millisecond
+	p.limits.InFlight, p.limits.Speculate = 0, timing.Millisecond
 }
 
 // addRecoveredKeys adds the keys whose plain SETs and pops leave receipts.

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// cacheLifetime is dynamo.Options.Lifetime in runs that have cache keys. No run lasts until such a key expires.
+// cacheLifetime is local.Options.Lifetime in runs that have cache keys. No run lasts until such a key expires.
 func cacheLifetime(name []byte) int64 {
 	if bytes.HasPrefix(name, []byte("cache")) {
 		return 24 * 3600_000
@@ -73,8 +74,8 @@ func (w *world) callAtAll(key int, r rng, v verb, then func()) {
 
 // checkHandedOver is part of I21: without loss a node sends each row once and deletes it once. So a handover that repeats itself fails the run
 // long before the run's time is over.
-func (w *world) checkHandedOver(n *node, s dynamo.TransferStatus) {
-	if w.undisturbed(featureHandBack) && s.Role == dynamo.TransferClear && s.Rows > 2000 {
+func (w *world) checkHandedOver(n *node, s transfer.Status) {
+	if w.undisturbed(featureHandBack) && s.Role == transfer.Clear && s.Rows > 2000 {
 		w.fail("I21 ends", -1, "node %d has handed over %d rows, and goes on", n.index, s.Rows)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 )
@@ -20,7 +22,7 @@ func (p *plan) stageRounds(r rng) {
 	p.padded, p.hurried, p.skew, p.rate, p.maxDrift = false, 0, 0, 0, 60*second // each start moves clocks on
 	p.netMin, p.netMean, p.syncMean = 100*microsecond, r.log(100*microsecond, millisecond), r.log(50*microsecond, millisecond)
 	p.detect, p.hintBytes, p.rings.pace = 20*millisecond, 0, 20*microsecond
-	p.limits = dynamo.Limits{
+	p.limits = local.Limits{
 		RepairOneIn: 1 << 20, HintTimeout: 10 * millisecond, ReplayTimeout: 50 * millisecond, TellRecent: 1,
 		RoundTimeout: 10 * second, RoundPause: 20 * millisecond, RoundAsk: 10 * millisecond, DeadWindow: 4,
 	}
@@ -65,7 +67,7 @@ type burial struct {
 	losesPurge bool // the requests to purge are lost
 }
 
-// The stages of a round that ask for a copy and for the purge, see dynamo.AskRound.
+// The stages of a round that ask for a copy and for the purge, see repair.AskRound.
 const (
 	roundSpreads = 4
 	roundPurges  = 8
@@ -87,7 +89,7 @@ func (b *burial) watch(w *world, from *node, m wire.Message) (lost bool) {
 		now(&b.gathers)
 	case *wire.Ask:
 		switch {
-		case m.What != dynamo.AskRound || len(m.Body) == 0:
+		case m.What != repair.AskRound || len(m.Body) == 0:
 		case m.Body[0] == roundSpreads:
 			now(&b.spreads)
 		case m.Body[0] == roundPurges:

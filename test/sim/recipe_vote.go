@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -58,7 +58,7 @@ func (v *loneVote) intercepts(from, to *node, m wire.Message) bool {
 	if v.began && to == v.follower && v.fault == acceptIsLate {
 		v.after(20*v.trip, func() {
 			v.w.vote = nil
-			v.w.send(from, dynamo.Envelope{To: to.id, Message: m})
+			v.w.send(from, local.Envelope{To: to.id, Message: m})
 		})
 		return true
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -34,7 +34,7 @@ type record struct {
 	multi    bool // as a MULTI, unless it is a script
 	script   bool
 	shared   bool // its commands are consecutive commands of a pipeline
-	atomic   bool // dynamo.Request.Atomic
+	atomic   bool // request.Request.Atomic
 	spans    bool // its keys lie in several slots
 	write    bool
 	levels   [2]quorum.Choice // read, write
@@ -347,28 +347,28 @@ var errBroken = errors.New("sim: the connection broke")
 
 // leftToPrimary reports whether an error refuses a sweep at a node that is not the primary.
 func (r *record) leftToPrimary(err error) bool {
-	return r.commands[0].verb.sweeps() && errors.Is(err, dynamo.ErrNotForwardable)
+	return r.commands[0].verb.sweeps() && errors.Is(err, request.ErrNotForwardable)
 }
 
 // outcomeOf sorts errors. Each must be one that an operation may end with.
 func (w *world) outcomeOf(rec *record, err error) outcome {
 	var level *quorum.LevelError
 	var unavailable *quorum.UnavailableError
-	var timeout *dynamo.TimeoutError
-	var remote *dynamo.RemoteError
+	var timeout *request.TimeoutError
+	var remote *request.RemoteError
 	w.totals.Checks[checkAnswers]++
 	switch {
 	case err == nil:
 		return succeeded
-	case errors.As(err, &timeout) && timeout.Progress == dynamo.NotStarted:
+	case errors.As(err, &timeout) && timeout.Progress == request.NotStarted:
 		return refused
-	case rec.leftToPrimary(err), w.disks != nil && (errors.Is(err, dynamo.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
+	case rec.leftToPrimary(err), w.disks != nil && (errors.Is(err, request.ErrDiskFull) || errors.Is(err, object.ErrCorrupt)):
 		return refused
 	case w.tier != nil && errors.Is(err, object.ErrUnreachable), w.plan.feed.maxBytes > 0 && errors.Is(err, outbox.ErrFull):
 		return refused
 	case errors.Is(err, errBroken), errors.As(err, &timeout), errors.As(err, &remote):
 		return unknown
-	case errors.As(err, &unavailable), errors.Is(err, dynamo.ErrOverloaded), errors.Is(err, errFull), errors.Is(err, dynamo.ErrClockCeiling):
+	case errors.As(err, &unavailable), errors.Is(err, request.ErrOverloaded), errors.Is(err, errFull), errors.Is(err, request.ErrClockCeiling):
 		if w.plan.profile == ProfileCalm {
 			w.fail("I12 answers", rec.commands[0].key, "nothing is wrong, yet %v", rec)
 		}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/datatype/object"
 	product "github.com/rondokv/rondo/server/command"
@@ -18,7 +18,7 @@ const keepReceipts = 10 * time.Second
 //
 // I37: that result becomes the client's answer. So all other checks require that a write never shows if its recovery says
 // that it has stored nothing, and that a committed transaction shows with the reply of its receipt.
-func (c *call) runRecovery(op dynamo.Recoverable) {
+func (c *call) runRecovery(op request.Recoverable) {
 	w, peers := c.node.w, recoveryPeers{c}
 	peers.trace("first try", nil, c.Err)
 	c.rec.decisions = c.machine.Recover(op, peers).Path
@@ -36,7 +36,7 @@ func (p recoveryPeers) Sleep(t Time) { p.call.task.Sleep(t) }
 
 func (p recoveryPeers) Observe(clock object.HLC) error { return p.call.node.Observe(clock) }
 
-func (p recoveryPeers) Run(r dynamo.Request) error {
+func (p recoveryPeers) Run(r request.Request) error {
 	t := p.call.task
 	c := t.newCall(t.stepRecord(p.call.rec.commands[0].key), r)
 	c.run()
@@ -63,10 +63,10 @@ func (p recoveryPeers) trace(step string, answer []byte, err error) {
 // One of leavingClients clients leaves during the first try.
 const leavingClients = 16
 
-// Abandoned implements dynamo.Recoverable.
+// Abandoned implements request.Recoverable.
 func (o *op) Abandoned() bool { return o.rec.id%leavingClients == 1 && !o.w.plan.onlyHiccups }
 
-// WantsReceipt implements dynamo.Recoverable.
+// WantsReceipt implements request.Recoverable.
 func (o *op) WantsReceipt() bool {
 	if o.w.plan.isStrict(o.rec) {
 		return product.RecoveryOf(o.action(0).calls...) != product.NoRecovery
@@ -75,14 +75,14 @@ func (o *op) WantsReceipt() bool {
 	return o.w.plan.keys[c.key].receipts && len(o.rec.commands) == 1 && (c.verb == verbSet || c.verb == verbPop)
 }
 
-// Pops implements dynamo.Recoverable.
+// Pops implements request.Recoverable.
 func (o *op) Pops() bool { return product.RecoveryOf(o.action(0).calls...) == product.ByRenewal }
 
-// Renewal implements dynamo.Recoverable.
-func (o *op) Renewal(after object.HLC) dynamo.ForwardedOp { return o.Repeat(after, nil) }
+// Renewal implements request.Recoverable.
+func (o *op) Renewal(after object.HLC) request.ForwardedOp { return o.Repeat(after, nil) }
 
-// Repeat implements dynamo.Recoverable.
-func (o *op) Repeat(after object.HLC, first *receipt.Receipt) dynamo.Repeat {
+// Repeat implements request.Recoverable.
+func (o *op) Repeat(after object.HLC, first *receipt.Receipt) request.Repeat {
 	o.rec.covered = true
 	c := &coverOp{op: o.w.newOp(o.rec), first: product.FirstRun{After: after}}
 	if first != nil {
@@ -114,22 +114,22 @@ func (o *coverOp) prepare() {
 	o.cover, o.body = product.NewRepeat(write, o.first), product.AppendRepeatBody(nil, &o.first, &calls[0])
 }
 
-// Needs implements dynamo.Op.
-func (o *coverOp) Needs() dynamo.Needs { return dynamo.Needs{Forward: o, Recovery: o, Events: o} }
+// Needs implements request.Op.
+func (o *coverOp) Needs() request.Needs { return request.Needs{Forward: o, Recovery: o, Events: o} }
 
-// WantsReceipt implements dynamo.Recoverable.
+// WantsReceipt implements request.Recoverable.
 func (o *coverOp) WantsReceipt() bool { return !o.Pops() }
 
-// Cover implements dynamo.Repeat.
+// Cover implements request.Repeat.
 func (o *coverOp) Cover(limit object.HLC) {
 	o.first.Limit = limit
 	o.prepare()
 }
 
-// Confirm implements dynamo.Repeat.
+// Confirm implements request.Repeat.
 func (o *coverOp) Confirm() { o.TakeReply(o.firstReply) }
 
-// Excuse implements dynamo.Repeat.
+// Excuse implements request.Repeat.
 func (o *coverOp) Excuse() bool {
 	excuse, _ := product.Undecided(o.reply)
 	helps := excuse != 0 && excuse != o.first.Excuse
@@ -138,18 +138,18 @@ func (o *coverOp) Excuse() bool {
 	return helps
 }
 
-// AppendBody implements dynamo.ForwardedOp.
+// AppendBody implements request.ForwardedOp.
 func (o *coverOp) AppendBody(dst []byte) []byte {
 	return append(o.rec.appendHeader(dst, o.first.After), o.body...)
 }
 
-// Decided implements dynamo.Repeat.
+// Decided implements request.Repeat.
 func (o *coverOp) Decided() bool { return o.results != nil }
 
-// Reads implements dynamo.Op.
+// Reads implements request.Op.
 func (o *coverOp) Reads() object.ReadSet { return o.cover.Reads() }
 
-// Eval implements dynamo.Op. A repeat is tried first, because only a repeat that runs is an evaluation for the checks.
+// Eval implements request.Op. A repeat is tried first, because only a repeat that runs is an evaluation for the checks.
 func (o *coverOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	if o.Pops() {
 		o.w.renewals[in.Stamp] = true

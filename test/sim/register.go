@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/register"
 	"github.com/rondokv/rondo/cluster/operation/multislot/home"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -87,7 +87,7 @@ func (p *plan) groupOf(key int) *group {
 }
 
 // useRegister adds to the options of a node's partitions what transactions need.
-func (n *node) useRegister(opts *dynamo.Options) {
+func (n *node) useRegister(opts *local.Options) {
 	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
 	n.spans.directory = home.Directory{}
 	opts.KeepReceipt, opts.Receipts, opts.LinkWrite = n.receipts.Keep, n.receipts, n.trail.Link

@@ -28,21 +28,21 @@ func (g *guard) start(e ring.Epoch) {
 	g.react()
 }
 
-// Reach implements dynamo.Checkpoints.
+// Reach implements local.Checkpoints.
 func (g *guard) Reach(c rollback.Checkpoint) bool {
 	g.detector.Reach(c)
 	g.react()
 	return g.detector.Reach(c)
 }
 
-// Require implements dynamo.Checkpoints.
+// Require implements local.Checkpoints.
 func (g *guard) Require(c rollback.Checkpoint, mark object.HLC) bool {
 	g.detector.Require(c, mark)
 	g.react()
 	return g.detector.Require(c, mark)
 }
 
-// RequireOf implements dynamo.Checkpoints.
+// RequireOf implements local.Checkpoints.
 func (g *guard) RequireOf(members []object.NodeID, c rollback.Checkpoint, mark object.HLC) bool {
 	g.detector.RequireOf(members, c, mark)
 	g.react()

@@ -10,7 +10,7 @@ import (
 	product "github.com/rondokv/rondo/server/command"
 )
 
-// keepsSiblings is dynamo.Options.KeepsSiblings.
+// keepsSiblings is local.Options.KeepsSiblings.
 func keepsSiblings(name []byte) bool { return bytes.HasPrefix(name, []byte(classSiblings.String())) }
 
 // onSiblings spells PUT and DROP. Without a context they are an ordinary SET and DEL, whose changes the rule translates.

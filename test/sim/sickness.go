@@ -22,7 +22,7 @@ func (n *node) sicknessOf(id object.NodeID) sickness.State {
 func (n *node) sick(id object.NodeID) bool    { return n.sicknessOf(id).Sick() }
 func (n *node) overdue(id object.NodeID) bool { return n.w.now < n.lateness[id].overdue }
 
-// forwards implements dynamo.Options.Forwards.
+// forwards implements local.Options.Forwards.
 type forwards struct{ n *node }
 
 func (f forwards) Prompt() bool { return f.n.promptAt <= f.n.w.now }

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/multislot/home"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -51,7 +52,7 @@ func (p *plan) spans(commands []command) bool {
 
 // spanning is a node's part in transactions over several slots.
 type spanning struct {
-	opts      *dynamo.Options
+	opts      *local.Options
 	random    rng
 	directory home.Directory
 	sent      map[uint64]*sentSteps // the multi-steps that have time left, by ID
@@ -72,7 +73,7 @@ func (w *world) drawSpanLimits(r rng) span.Limits {
 // resolvePause is the least time between two tries to resolve an entry.
 const resolvePause = 50 * millisecond
 
-// resolve handles a dynamo.EventDoubt.
+// resolve handles a local.EventDoubt.
 func (n *node) resolve(e *wire.Entry) {
 	if slices.ContainsFunc(n.tasks, func(t *task) bool { return t.resolves == e.Stamp }) {
 		return
@@ -90,11 +91,11 @@ func (n *node) resolve(e *wire.Entry) {
 
 // spanOutcome sorts the errors of a transaction over several slots. Only one of them leaves open whether anything was stored.
 func (w *world) spanOutcome(rec *record, err error) outcome {
-	timeout, late := errors.AsType[*dynamo.TimeoutError](err)
+	timeout, late := errors.AsType[*request.TimeoutError](err)
 	_, limited := errors.AsType[*span.LimitError](err)
-	_, remote := errors.AsType[*dynamo.RemoteError](err)
+	_, remote := errors.AsType[*request.RemoteError](err)
 	switch {
-	case late && timeout.Progress == dynamo.Unknown:
+	case late && timeout.Progress == request.Unknown:
 		return unknown
 	case late, limited, remote, errors.Is(err, span.ErrAlone) && w.alone:
 		return refused

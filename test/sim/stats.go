@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -154,7 +154,7 @@ type Totals struct {
 
 	RingTotals
 
-	Core   dynamo.Stats
+	Core   local.Stats
 	Checks [checkDocument]uint64 // its length is part of the public API: see ofCheck
 
 	laterVerbs  [verbs - verbJSONSet]verbTotals

@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -65,6 +65,6 @@ func runSweep(c *command, res *result, k *object.KeyState, m *object.Mutation) {
 		tombstone, _ := k.Elements[i].Row.ExpiryTombstone(k.Clear, res.stamp.HLC)
 		res.swept = tombstone.Stamp
 	}
-	op := dynamo.ExpiryOp{Fields: [][]byte{sub}}
+	op := request.ExpiryOp{Fields: [][]byte{sub}}
 	op.Eval(&object.Input{Stamp: res.stamp}, &object.View{Keys: []object.KeyState{*k}}, m)
 }

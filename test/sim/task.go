@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -140,7 +140,7 @@ func (t *task) startSteps(steps []*span.Call) []*call {
 		rec := t.stepRecord(w.plan.keyIn(s.Slot))
 		w.trace.line(w.now, n.index, onStep, [3]uint64{uint64(rec.id), uint64(s.Slot), uint64(s.Step.Kind)}, func() string { return describeStep(s) })
 		t.watch(s.Step.Kind, s.Slot)
-		calls[i] = t.newCall(rec, dynamo.Request{Op: &s.Step, Slot: s.Slot, ReadLevel: s.Level, WriteLevel: s.Level})
+		calls[i] = t.newCall(rec, request.Request{Op: &s.Step, Slot: s.Slot, ReadLevel: s.Level, WriteLevel: s.Level})
 		calls[i].machine.Start(n.time())
 	}
 	return calls

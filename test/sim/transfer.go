@@ -2,13 +2,14 @@ package sim
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
 )
 
-// transfer is what the driver knows of one partition's copy or clearing.
-type transfer struct {
-	role   dynamo.TransferRole
+// transferState is what the driver knows of one partition's copy or clearing.
+type transferState struct {
+	role   transfer.Role
 	done   bool
 	armed  bool
 	syncs  bool
@@ -30,14 +31,14 @@ func (n *node) watchTransfer(p int) {
 		t.role, t.done = s.Role, s.Done
 		w.trace.line(w.now, n.index, onRole, [3]uint64{uint64(p), uint64(s.Role), b2u(s.Done)}, func() string { return s.Role.String() })
 		switch {
-		case s.Role == dynamo.TransferCopy && s.Done:
+		case s.Role == transfer.Copy && s.Done:
 			w.totals.Copies++
 			w.copiedPart(n, p)
-		case s.Role == dynamo.TransferCopy && (was.role != s.Role || was.done):
+		case s.Role == transfer.Copy && (was.role != s.Role || was.done):
 			w.beginsToCopy(n, p)
-		case s.Role == dynamo.TransferClear && w.phase == chaos && w.plan.dwellsOnMoves() && w.orders.chance(0.7):
+		case s.Role == transfer.Clear && w.phase == chaos && w.plan.dwellsOnMoves() && w.orders.chance(0.7):
 			w.mumble(n, second) // not all that it hands over arrives
-		case was.role == dynamo.TransferClear && s.Role == dynamo.TransferNone && was.moved:
+		case was.role == transfer.Clear && s.Role == transfer.None && was.moved:
 			w.totals.Clears++
 		}
 		n.noteProgress()
@@ -73,7 +74,7 @@ func (n *node) watchTransfer(p int) {
 		w.trace.line(w.now, n.index, onMove, [3]uint64{uint64(p), uint64(s.Role), s.Rows}, nil)
 		w.totals.Moves++
 		w.checkHandedOver(n, s)
-		n.forgetting = s.Role == dynamo.TransferPurge
+		n.forgetting = s.Role == transfer.Purge
 		leftover := n.parts[p].DatabaseRow(0).Leftover
 		n.step(p, func(part *dynamo.Partition) { part.Move(n.time()) })
 		if n.forgetting && leftover {
@@ -85,16 +86,16 @@ func (n *node) watchTransfer(p int) {
 }
 
 // canMove reports whether Move has something to do.
-func canMove(s dynamo.TransferStatus) bool {
-	return s.Role != dynamo.TransferNone && !s.Done && !s.Busy
+func canMove(s transfer.Status) bool {
+	return s.Role != transfer.None && !s.Done && !s.Busy
 }
 
 // moving lets those crash that were aimed at.
 func (n *node) moving(p int) {
 	switch n.transfers[p].role {
-	case dynamo.TransferCopy:
+	case transfer.Copy:
 		n.w.moment(momentCopy, n)
-	case dynamo.TransferClear:
+	case transfer.Clear:
 		n.w.moment(momentClear, n)
 	}
 }
@@ -111,15 +112,15 @@ func (n *node) noteProgress() {
 	for p, part := range n.parts {
 		s := part.Transfer()
 		owned = owned || r.Owns(ring.Partition(p), ring.NodeID(n.id))
-		copied = copied && (s.Role != dynamo.TransferCopy || s.Done)
-		if s.Role == dynamo.TransferCopy {
+		copied = copied && (s.Role != transfer.Copy || s.Done)
+		if s.Role == transfer.Copy {
 			if s.Done {
 				pr.PartitionsDone++
 			} else {
 				pr.PartitionsLeft++
 			}
 		}
-		empty = empty && s.Role != dynamo.TransferClear && len(part.Hinted()) == 0 && !part.Busy()
+		empty = empty && s.Role != transfer.Clear && len(part.Hinted()) == 0 && !part.Busy()
 	}
 	if copied && d.Loading && pr.PartitionsDone > 0 && pr.Copied != d.Epoch {
 		_ = n.store.Sync() // the store is open

@@ -6,6 +6,9 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
+// MaxExpiryFields is how many fields one ExpiryOp should name. It bounds for how long the operation holds its partition.
+const MaxExpiryFields = 128
+
 // ExpiryOp replaces expiries that have passed with tombstones: that of a key, or those of some of its fields. It is an ordinary write at the
 // key's primary, so at QUORUM it has seen every acknowledged PERSIST and EXPIRE, and it leaves alone what these have kept alive.
 type ExpiryOp struct {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/rows/inventory"
@@ -242,5 +242,5 @@ func (s *LeftoverSearch) visit(partition int, entry, key []byte) error {
 // purgeOp runs a purge on this node.
 type purgeOp struct{ rows.Purge }
 
-func (purgeOp) Needs() dynamo.Needs     { return dynamo.Needs{} }
-func (purgeOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+func (purgeOp) Needs() request.Needs     { return request.Needs{} }
+func (purgeOp) Outcome() request.Outcome { return request.Outcome{} }

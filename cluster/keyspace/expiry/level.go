@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -14,28 +14,28 @@ import (
 
 const (
 	// weakMemory is for how long after a write below QUORUM the node assumes that its clients use such levels.
-	weakMemory = dynamo.Time(time.Minute)
+	weakMemory = timing.Time(time.Minute)
 	// sweepPatience is how long the sweep waits for a majority. A node that has just started or stood still has missed changes of expiries,
 	// and finds its peers within that time.
-	sweepPatience = dynamo.Time(5 * time.Second)
+	sweepPatience = timing.Time(5 * time.Second)
 	// sweepGap: the wait begins anew if the sweep has not missed a majority for so long.
-	sweepGap = dynamo.Time(2 * time.Second)
+	sweepGap = timing.Time(2 * time.Second)
 )
 
 // Levels chooses the level at which a key is evicted or swept. That is QUORUM while a majority of its replicas is reachable. Otherwise
 // it is ONE for the keys of a cache that clients may still write. See "Eviction" in docs/design/node.md.
 type Levels struct {
 	o         *Options
-	weakUntil atomic.Int64 // a dynamo.Time
+	weakUntil atomic.Int64 // a timing.Time
 
 	mu                    sync.Mutex // the workers of the sweep share these times
-	missedSince, missedAt dynamo.Time
+	missedSince, missedAt timing.Time
 }
 
 // WeakWrite records that this node runs a client's write below QUORUM.
 func (l *Levels) WeakWrite() {
 	now := l.o.View.Time()
-	if until := dynamo.Time(l.weakUntil.Load()); until-now < weakMemory/2 { // most writes leave the cache line alone
+	if until := timing.Time(l.weakUntil.Load()); until-now < weakMemory/2 { // most writes leave the cache line alone
 		l.weakUntil.Store(int64(now + weakMemory))
 	}
 }
@@ -62,7 +62,7 @@ func (l *Levels) OfSweep(k object.RowKey) quorum.Level {
 }
 
 // missMajority records that the sweep lacks a majority, and returns for how long it has lacked one.
-func (l *Levels) missMajority() dynamo.Time {
+func (l *Levels) missMajority() timing.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.o.View.Time()
@@ -99,7 +99,7 @@ func (l *Levels) mayRemoveAlone(k object.RowKey) bool {
 		level = l.o.WriteLevel(name)
 	}
 	weakKey := level.Sloppy || !level.Level.ReadsMajority(replicas, r)
-	weakClients := l.o.View.Time() < dynamo.Time(l.weakUntil.Load())
+	weakClients := l.o.View.Time() < timing.Time(l.weakUntil.Load())
 	switch {
 	case l.hasLifetime(name): // such a key always expires, and is never written at LINEAR
 		return weakKey || weakClients

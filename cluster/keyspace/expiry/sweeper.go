@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -58,7 +59,7 @@ type Partition interface {
 // Writer runs the writes of one goroutine. They take the same path as the writes of clients.
 type Writer interface {
 	// Start starts a write.
-	Start(slot object.Slot, op dynamo.Op, level quorum.Level)
+	Start(slot object.Slot, op request.Op, level quorum.Level)
 	// Finish waits for the writes that were started since its last call. It then calls ended for each write, in their order.
 	Finish(ended func(i int, err error))
 }
@@ -276,7 +277,7 @@ func (s *Sweeper) fetchElements(r *removals, candidates [][]byte) {
 // nextOfOneKey returns the first candidate if it is a key row, and else the first few fields of one key. continued says that the key has more.
 func nextOfOneKey(candidates [][]byte) (some [][]byte, continued bool) {
 	owner, n := candidates[0][:object.KeyRowLen(candidates[0])], 1
-	for len(owner) > 0 && n < min(len(candidates), dynamo.MaxExpiryFields) && bytes.HasPrefix(candidates[n], owner) {
+	for len(owner) > 0 && n < min(len(candidates), request.MaxExpiryFields) && bytes.HasPrefix(candidates[n], owner) {
 		n++
 	}
 	return candidates[:n], len(owner) > 0 && n < len(candidates) && bytes.HasPrefix(candidates[n], owner)
@@ -300,7 +301,7 @@ func (s *Sweeper) start(r *removals, rows [][]byte, continued bool) error {
 	if err != nil || len(rows) == 0 || !s.View.IsPrimary(rk.Slot) {
 		return err
 	}
-	op := &Op{ExpiryOp: dynamo.ExpiryOp{Continued: continued}, sweeper: s, slot: rk.Slot}
+	op := &Op{ExpiryOp: request.ExpiryOp{Continued: continued}, sweeper: s, slot: rk.Slot}
 	if op.Key[0] = rk.Ref; len(rk.Sub) > 0 {
 		for _, row := range rows {
 			op.Fields = append(op.Fields, row[len(owner):])
@@ -311,31 +312,31 @@ func (s *Sweeper) start(r *removals, rows [][]byte, continued bool) error {
 	return nil
 }
 
-// Op is the write that removes an expired key, or expired fields of one key. It is a dynamo.ExpiryOp that reports its removal.
+// Op is the write that removes an expired key, or expired fields of one key. It is a request.ExpiryOp that reports its removal.
 type Op struct {
-	dynamo.ExpiryOp
+	request.ExpiryOp
 	sweeper *Sweeper
 	slot    object.Slot
 	order   object.WriteOrder // of the latest evaluation
 }
 
-// Eval implements dynamo.Op.
+// Eval implements request.Op.
 func (o *Op) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	o.order = in.WriteOrder()
 	o.ExpiryOp.Eval(in, v, m)
 }
 
-// Needs implements dynamo.Op.
-func (o *Op) Needs() dynamo.Needs {
+// Needs implements request.Op.
+func (o *Op) Needs() request.Needs {
 	needs := o.ExpiryOp.Needs()
 	needs.Stored, needs.Events = o, o
 	return needs
 }
 
-// Author implements dynamo.Storer.
+// Author implements request.Storer.
 func (*Op) Author() (author any, sole [][]byte) { return nil, nil }
 
-// Stored implements dynamo.Storer.
+// Stored implements request.Storer.
 func (o *Op) Stored() {
 	if len(o.Fields) > 0 {
 		o.sweeper.FieldsRemoved(o.slot, o.Key[0], o.order)

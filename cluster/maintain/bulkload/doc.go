@@ -1,6 +1,6 @@
 // Package bulkload sends the stored rows of a partition to a new owner, which ingests them as sorted tables. See "Load" in docs/design/membership.md#moving-a-partition.
 //
-//	Loader.Question ──> Source.Answer ──> Loader.Take ──> object.Table, dynamo.LoadBatch
+//	Loader.Question ──> Source.Answer ──> Loader.Take ──> object.Table, transfer.LoadBatch
 //
 // Invariants:
 //

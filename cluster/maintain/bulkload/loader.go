@@ -6,7 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/cluster/rows/journal"
@@ -17,10 +19,10 @@ import (
 // Target is the partition of a new owner. A Loader calls it with no lock held.
 type Target interface {
 	// Step calls fn with the partition locked, and carries out the step that fn makes.
-	Step(fn func(*dynamo.Loading, dynamo.Time) error) error
+	Step(fn func(*dynamo.Loading, timing.Time) error) error
 	Scan(lo, hi []byte, fn func(key, row []byte) bool) error
 	NewTable() (object.Table, error)
-	// Observe is dynamo.Host.Observe, but may wait for the disk.
+	// Observe is local.Host.Observe, but may wait for the disk.
 	Observe(object.HLC) error
 	// Counting reports whether a scan is counting the keys of the partition.
 	Counting() bool
@@ -50,7 +52,7 @@ func (l Limits) WithoutTables() Limits {
 type Loader struct {
 	target  Target
 	limits  Limits
-	attempt dynamo.LoadAttempt
+	attempt transfer.LoadAttempt
 	first   object.Slot
 
 	sources  []ring.NodeID // the first is asked
@@ -63,7 +65,7 @@ type Loader struct {
 // Begin begins an attempt on node self.
 func Begin(target Target, self object.NodeID, limits Limits) (*Loader, error) {
 	l := &Loader{target: target, limits: limits}
-	err := target.Step(func(core *dynamo.Loading, now dynamo.Time) (err error) {
+	err := target.Step(func(core *dynamo.Loading, now timing.Time) (err error) {
 		l.attempt, err = core.Begin(now)
 		return err
 	})
@@ -97,7 +99,7 @@ func Begin(target Target, self object.NodeID, limits Limits) (*Loader, error) {
 // dropRows deletes the rows that an earlier attempt has stored behind its position. Some of them may be counted.
 func (l *Loader) dropRows() error {
 	rest := l.attempt.Rest
-	b := dynamo.LoadBatch{Writes: []object.Write{{Key: rest.Lo, End: rest.Hi}}}
+	b := transfer.LoadBatch{Writes: []object.Write{{Key: rest.Lo, End: rest.Hi}}}
 	for db, tombstone := range l.attempt.Databases {
 		if key := object.AppendDatabaseKey(nil, l.first, uint8(db)); rest.Has(key) && !tombstone.IsZero() {
 			row := object.DatabaseRow{Tombstone: tombstone, Leftover: true}
@@ -121,7 +123,7 @@ func (l *Loader) recountFrom(first object.Slot) inventory.Range {
 // dropEntries deletes the journal entries of the rows behind the position. They would prove versions that the next source may lack.
 func (l *Loader) dropEntries() error {
 	for span := journal.Of(l.first).Span(journal.Changes); span.Lo != nil; {
-		var b dynamo.LoadBatch
+		var b transfer.LoadBatch
 		from, size := span.Lo, 0
 		span.Lo = nil
 		err := l.target.Scan(from, span.Hi, func(key, _ []byte) bool {
@@ -142,8 +144,8 @@ func (l *Loader) dropEntries() error {
 	return nil
 }
 
-func (l *Loader) store(b *dynamo.LoadBatch) error {
-	return l.target.Step(func(core *dynamo.Loading, now dynamo.Time) error { return core.Store(now, &l.attempt, b) })
+func (l *Loader) store(b *transfer.LoadBatch) error {
+	return l.target.Step(func(core *dynamo.Loading, now timing.Time) error { return core.Store(now, &l.attempt, b) })
 }
 
 // Done reports whether the last page was taken.
@@ -198,7 +200,7 @@ func (l *Loader) Take(answer []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := l.store(&dynamo.LoadBatch{Head: &p.head}); err != nil {
+	if err := l.store(&transfer.LoadBatch{Head: &p.head}); err != nil {
 		return err
 	}
 	rows, err := l.addRows(p)
@@ -206,7 +208,7 @@ func (l *Loader) Take(answer []byte) error {
 		return err
 	}
 	l.next, l.silences = p.next, 0
-	err = l.store(&dynamo.LoadBatch{Rows: rows, Bytes: len(p.rows)})
+	err = l.store(&transfer.LoadBatch{Rows: rows, Bytes: len(p.rows)})
 	if err == nil && (l.Done() || l.chunk.full(l.limits)) {
 		err = l.commit()
 	}
@@ -214,7 +216,7 @@ func (l *Loader) Take(answer []byte) error {
 }
 
 // flushes reports whether a source has a later tombstone of a database.
-func (l *Loader) flushes(h *dynamo.LoadHead) bool {
+func (l *Loader) flushes(h *transfer.LoadHead) bool {
 	for db, own := range l.attempt.Databases {
 		if own.Before(h.Databases[db]) {
 			return true
@@ -251,7 +253,7 @@ func (l *Loader) addRows(p *page) (rows int, err error) {
 func (l *Loader) commit() error {
 	c := &l.chunk
 	defer c.reset()
-	last := dynamo.LoadBatch{Counted: &c.counted, Position: keyOf(l.next)}
+	last := transfer.LoadBatch{Counted: &c.counted, Position: keyOf(l.next)}
 	if l.target.Counting() { // the scan may count some of these rows too
 		last.Recount = l.recountFrom(l.first)
 	}
@@ -271,7 +273,7 @@ func (l *Loader) commit() error {
 			last.Writes = writes
 			return l.store(&last)
 		}
-		if err := l.store(&dynamo.LoadBatch{Writes: writes[:n]}); err != nil {
+		if err := l.store(&transfer.LoadBatch{Writes: writes[:n]}); err != nil {
 			return err
 		}
 		writes = writes[n:]
@@ -283,7 +285,7 @@ func (l *Loader) ingest(table object.Table) error {
 	if err := table.Finish(); err != nil {
 		return err
 	}
-	return l.store(&dynamo.LoadBatch{Table: table})
+	return l.store(&transfer.LoadBatch{Table: table})
 }
 
 // maxEntryBytes limits the memory of a chunk's journal and expiry entries.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/codec"
@@ -47,7 +47,7 @@ func DecodeQuestion(b []byte) (Question, error) {
 type page struct {
 	rows []byte
 	next []byte // the From of the next question; the end of the partition after the last page
-	head dynamo.LoadHead
+	head transfer.LoadHead
 }
 
 const rowsAt = 4
@@ -64,7 +64,7 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 }
 
 // finishPage completes a page whose rows are b[rowsAt:].
-func finishPage(b, next []byte, h *dynamo.LoadHead) []byte {
+func finishPage(b, next []byte, h *transfer.LoadHead) []byte {
 	binary.BigEndian.PutUint32(b, uint32(len(b)-rowsAt))
 	b = append(appendNumbers(appendBytes(b, next), uint64(h.Clock), uint64(h.Agreed), uint64(h.Purged)), 0)
 	if h.Unaudited {
@@ -81,7 +81,7 @@ func finishPage(b, next []byte, h *dynamo.LoadHead) []byte {
 func decodePage(b []byte) (*page, error) {
 	r := codec.NewReader(b, ErrMalformed)
 	p := &page{rows: r.Take(int(r.Uint32())), next: r.Bytes()}
-	p.head = dynamo.LoadHead{Clock: object.HLC(r.Uint64()), Agreed: object.HLC(r.Uint64()), Purged: object.HLC(r.Uint64()), Unaudited: r.Uint8() != 0}
+	p.head = transfer.LoadHead{Clock: object.HLC(r.Uint64()), Agreed: object.HLC(r.Uint64()), Purged: object.HLC(r.Uint64()), Unaudited: r.Uint8() != 0}
 	for r.Len() > 0 && r.Err() == nil {
 		db := r.Uvarint(object.DBCount - 1)
 		p.head.Databases[db] = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -15,7 +15,7 @@ var errSnapshotGone = errors.New("bulkload: the source no longer has the snapsho
 // Origin is the partition of an old owner. A Source calls it with no lock held.
 type Origin interface {
 	// Offer calls dynamo.Loading.Offer.
-	Offer(epoch ring.Epoch, rows, bytes int) (dynamo.LoadOffer, error)
+	Offer(epoch ring.Epoch, rows, bytes int) (transfer.LoadOffer, error)
 	// Snapshot returns a snapshot of a slot, between two steps of the partition.
 	Snapshot(object.Slot) object.Snapshot
 	// Yield may sleep while commands wait. It is called between rows.
@@ -27,7 +27,7 @@ type Source struct {
 	snapshot object.Snapshot // nil unless a page has ended inside a key
 	name     uint64          // Question.Snapshot
 	key      []byte          // that key
-	version  uint32          // dynamo.LoadOffer.Version, before the snapshot was taken
+	version  uint32          // transfer.LoadOffer.Version, before the snapshot was taken
 }
 
 // Holds reports whether the Source keeps a snapshot for the next question. Its driver calls Close if none comes.

@@ -10,7 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation"
 	"github.com/rondokv/rondo/cluster/operation/multislot/home"
 	"github.com/rondokv/rondo/cluster/operation/span"
@@ -33,14 +36,14 @@ type Steps interface {
 type Options struct {
 	Courier    *Courier
 	Steps      Steps
-	Core       *dynamo.Options
+	Core       *local.Options
 	Ceiling    *timekeeper.Raiser
 	Operations *operation.Node
 	Running    *sync.WaitGroup // counts the goroutines of Resolve
 	Logger     *slog.Logger
 
 	// SendHome and Parse are Send and Parse of home.Coordinator.
-	SendHome func(r *dynamo.Request, client dynamo.Op) error
+	SendHome func(r *request.Request, client request.Op) error
 	Parse    func(body []byte) (home.Op, error)
 	// EndBatch gives the replies of a batch to the partition that has formed it. It may wait for the partition's mutex.
 	EndBatch func(partition int, b *dynamo.HomeBatch, replies [][]byte)
@@ -90,7 +93,7 @@ func (c *Coordinator) transact(t *span.Transaction) error {
 	return err
 }
 
-// StartBatch handles a dynamo.EventHome. It does not wait. Each goroutine belongs to a waiting client, and ends at the limit of its batch.
+// StartBatch handles a local.EventHome. It does not wait. Each goroutine belongs to a waiting client, and ends at the limit of its batch.
 func (c *Coordinator) StartBatch(partition int, b *dynamo.HomeBatch) {
 	if c.host.ctx.Err() == nil {
 		c.host.Workers.Go(func() { c.o.EndBatch(partition, b, c.runBatch(b)) })
@@ -121,10 +124,10 @@ var _ span.Courier = (*host)(nil)
 func (h *host) detach(steps []*span.Call, then func(span.Host)) { h.Detach(steps, h, then) }
 
 // Sleep implements span.Host.
-func (h *host) Sleep(d dynamo.Time) bool { return sleep.For(h.ctx, time.Duration(d)) == nil }
+func (h *host) Sleep(d timing.Time) bool { return sleep.For(h.ctx, time.Duration(d)) == nil }
 
 // Time implements span.Host.
-func (h *host) Time() dynamo.Time { return h.View.Time() }
+func (h *host) Time() timing.Time { return h.View.Time() }
 
 // Now implements span.Host.
 func (h *host) Now() object.HLC { return h.View.Clock.Read() }
@@ -150,7 +153,7 @@ const (
 	// maxResolving is how many groups are resolved at once. The partitions report the other entries again.
 	maxResolving = 256
 	// resolvePause is the least time between two tries to resolve a group.
-	resolvePause = 50 * dynamo.Millisecond
+	resolvePause = 50 * timing.Millisecond
 )
 
 // doubts groups the entries that wait to be resolved. A large transaction has thousands of prepared entries. If each asked for the outcome,
@@ -208,7 +211,7 @@ func (d *doubts) next(key doubtKey, tried []*wire.Entry) []*wire.Entry {
 	return entries
 }
 
-// Resolve handles a dynamo.EventDoubt. It does not wait.
+// Resolve handles a local.EventDoubt. It does not wait.
 func (c *Coordinator) Resolve(e *wire.Entry) {
 	h, key := &c.host, doubtKey{id: e.Stamp}
 	if e.Prepared() {

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/sickness"
@@ -28,7 +28,7 @@ type Courier struct {
 
 // sentSteps is span.MultiCall.Owner.
 type sentSteps struct {
-	deadline dynamo.Time
+	deadline timing.Time
 	seen     []Batch // of this node
 
 	// Of a peer:
@@ -38,7 +38,7 @@ type sentSteps struct {
 
 const (
 	// lookAgainAfter is how often a call that waits for a peer checks that the peer is neither down nor overdue.
-	lookAgainAfter = 10 * dynamo.Millisecond
+	lookAgainAfter = 10 * timing.Millisecond
 	// Drops get a message of their own after maxDropWait, or when so many wait for one node.
 	maxDropWait, maxWaitingDrops = 20 * time.Millisecond, 256
 )

@@ -4,7 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/multislot/multiread"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -22,7 +23,7 @@ type Read struct {
 func (m *Read) Done() bool { return m.read.Done() }
 
 // EvalSlot implements cluster.MultiRead.EvalSlot.
-func (m *Read) EvalSlot(part dynamo.Op, slot object.Slot) bool {
+func (m *Read) EvalSlot(part request.Op, slot object.Slot) bool {
 	if m.read == nil {
 		return false
 	}
@@ -54,11 +55,11 @@ type Reader struct {
 	last      uint64 // the number of the latest read
 	waiting   map[uint64]chan multiReply
 	slow      object.NodeID
-	slowUntil dynamo.Time
+	slowUntil timing.Time
 }
 
 // avoidSlowFor is how long multi-reads avoid a node that other replicas have overtaken.
-const avoidSlowFor = 1000 * dynamo.Millisecond
+const avoidSlowFor = 1000 * timing.Millisecond
 
 // NewReader returns the reader of a node. hasRoom is cluster.Options.HasRoom.
 func NewReader(replicas Replicas, hedger Hedger, hasRoom func(bytes int) bool) *Reader {
@@ -69,7 +70,7 @@ func NewReader(replicas Replicas, hedger Hedger, hasRoom func(bytes int) bool) *
 func (rs *Reader) Usable() bool { return !rs.View.Alone() && !rs.View.Sick(rs.View.ID) }
 
 // Begin starts a read, and adds the node's part of the options. Either Finish or Each must follow.
-func (rs *Reader) Begin(m *Read, now dynamo.Time, o multiread.Options) {
+func (rs *Reader) Begin(m *Read, now timing.Time, o multiread.Options) {
 	o.Self, o.Inc, o.Ring, o.DC, o.Timeout = rs.View.ID, rs.View.Inc, rs.View.Ring(), rs.View.DC, rs.View.Timeout
 	o.HasRoom, o.Sick = rs.hasRoom, rs.sick
 	// There is room for two rounds, and for the late replies of the previous window. A further reply counts as lost.
@@ -86,7 +87,7 @@ func (rs *Reader) Begin(m *Read, now dynamo.Time, o multiread.Options) {
 }
 
 // Finish waits for the end of a read. If the replicas agree in all slots, it evaluates op and returns true.
-func (rs *Reader) Finish(m *Read, op dynamo.Op) (whole bool) {
+func (rs *Reader) Finish(m *Read, op request.Op) (whole bool) {
 	rs.await(m)
 	e := rs.evaluator()
 	defer rs.evaluators.Put(e)

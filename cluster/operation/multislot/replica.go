@@ -1,7 +1,7 @@
 package multislot
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -26,11 +26,11 @@ type Replica interface {
 	// Read returns the answers to a request, and the batches that must be durable before they count.
 	Read(m *wire.MultiRead) (slots []wire.SlotReply, seen []Batch)
 	// Step returns the results of a request, and appends the batches that must be durable before they count.
-	Step(m *wire.MultiStep, deadline dynamo.Time, seen []Batch) ([]wire.SlotResult, []Batch)
+	Step(m *wire.MultiStep, deadline timing.Time, seen []Batch) ([]wire.SlotResult, []Batch)
 	// Drop is dynamo.Partition.DropSlot.
 	Drop(d wire.SlotDrop)
 	// AwaitDurable reports whether batches become durable by a deadline.
-	AwaitDurable(seen []Batch, deadline dynamo.Time) bool
+	AwaitDurable(seen []Batch, deadline timing.Time) bool
 }
 
 // Batch names a batch that a partition has stored.
@@ -40,6 +40,6 @@ type Batch struct {
 }
 
 // Deadline returns until when the sender of a request waits, if the request arrives now.
-func (r *Replicas) Deadline(h *wire.Header) dynamo.Time {
-	return r.View.Time() + dynamo.Time(h.Budget)*dynamo.Millisecond
+func (r *Replicas) Deadline(h *wire.Header) timing.Time {
+	return r.View.Time() + timing.Time(h.Budget)*timing.Millisecond
 }

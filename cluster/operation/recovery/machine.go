@@ -3,7 +3,8 @@ package recovery
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
@@ -12,23 +13,23 @@ import (
 
 // Call is a client's operation whose first try has failed.
 type Call struct {
-	Op       dynamo.Recoverable
+	Op       request.Recoverable
 	Slot     object.Slot
 	Atomic   bool
-	Deadline dynamo.Time // of the first try
+	Deadline timing.Time // of the first try
 	Epoch    ring.Epoch  // of the node's ring before the first try
 	Err      error
 }
 
 // View is what the node knows at present. Its functions only read, and do not block.
 type View struct {
-	Timeout dynamo.Time // of an operation
-	Time    func() dynamo.Time
+	Timeout timing.Time // of an operation
+	Time    func() timing.Time
 	Clock   func() object.HLC
 	Ring    func() *ring.Ring
 	// Alive is the failure detector, and is true for the node itself. Linked reports whether the link to a node works.
 	Alive, Linked func(object.NodeID) bool
-	// Overdue is dynamo.Options.Overdue, and may be nil.
+	// Overdue is local.Options.Overdue, and may be nil.
 	Overdue func(object.NodeID) bool
 }
 
@@ -38,9 +39,9 @@ const (
 	// ReceiptLife is for how many operation timeouts a replica must keep a receipt.
 	ReceiptLife = 2 + patience
 	// The pause between two tries doubles from firstPause to longestPause.
-	firstPause, longestPause = dynamo.Millisecond, 50 * dynamo.Millisecond
+	firstPause, longestPause = timing.Millisecond, 50 * timing.Millisecond
 	// receiptDelay is how long the rows of a write that got its stamp at the limit may take to reach a replica.
-	receiptDelay = 50 * dynamo.Millisecond
+	receiptDelay = 50 * timing.Millisecond
 )
 
 // Machine is the recovery of one call.
@@ -49,8 +50,8 @@ type Machine struct {
 	view  View
 	yield func(*Step) bool // nil once the driver has stopped
 
-	end   dynamo.Time // of the last Rerun
-	pause dynamo.Time // the latest pause
+	end   timing.Time // of the last Rerun
+	pause timing.Time // the latest pause
 	path  []Decision
 }
 
@@ -79,11 +80,11 @@ func (m *Machine) Steps(yield func(*Step) bool) {
 
 // advance handles the call's present error. It returns false if the call's result is final.
 func (m *Machine) advance() bool {
-	timeout, _ := errors.AsType[*dynamo.TimeoutError](m.call.Err)
+	timeout, _ := errors.AsType[*request.TimeoutError](m.call.Err)
 	switch op := m.call.Op; {
 	case m.retryable(m.call.Err):
 		return m.rerun()
-	case timeout == nil, timeout.Progress == dynamo.Unknown:
+	case timeout == nil, timeout.Progress == request.Unknown:
 	case timeout.Attempt.Repeatable:
 		m.resend(timeout.Attempt)
 		return false
@@ -100,7 +101,7 @@ func (m *Machine) advance() bool {
 
 // Transient reports whether an operation has failed without storing anything, although enough replicas seem to be reachable.
 func Transient(err error) bool {
-	if timeout, ok := errors.AsType[*dynamo.TimeoutError](err); ok && timeout.Progress == dynamo.NotStarted {
+	if timeout, ok := errors.AsType[*request.TimeoutError](err); ok && timeout.Progress == request.NotStarted {
 		return true
 	}
 	unavailable, ok := errors.AsType[*quorum.UnavailableError](err)
@@ -139,8 +140,8 @@ func (m *Machine) rerun() bool {
 }
 
 // backOff pauses before another try. It returns false if no time is left for that try.
-func (m *Machine) backOff(end dynamo.Time) bool {
-	m.pause = backoff.Doubling[dynamo.Time]{First: firstPause, Longest: longestPause}.Next(m.pause)
+func (m *Machine) backOff(end timing.Time) bool {
+	m.pause = backoff.Doubling[timing.Time]{First: firstPause, Longest: longestPause}.Next(m.pause)
 	if m.view.Time()+2*m.pause >= end {
 		return false
 	}
@@ -149,15 +150,15 @@ func (m *Machine) backOff(end dynamo.Time) bool {
 
 // passLimit waits until a forwarded write cannot start any more, and moves the node's clock above every stamp that the write may have.
 // It returns false if the clock refuses that. A missing receipt proves nothing then.
-func (m *Machine) passLimit(a dynamo.Attempt) bool {
+func (m *Machine) passLimit(a request.Attempt) bool {
 	m.note(WaitedForLimit)
 	m.do(Step{Kind: Sleep, Duration: m.untilPast(a)})
 	return m.do(Step{Kind: AdvanceClock, Clock: a.Limit + 1}).Err == nil
 }
 
 // untilPast returns how long the rows of a forwarded write may still take to reach a replica.
-func (m *Machine) untilPast(a dynamo.Attempt) dynamo.Time {
-	return max(dynamo.Time(a.Limit.Sub(m.view.Clock()))+receiptDelay/dynamo.Millisecond, 0) * dynamo.Millisecond
+func (m *Machine) untilPast(a request.Attempt) timing.Time {
+	return max(timing.Time(a.Limit.Sub(m.view.Clock()))+receiptDelay/timing.Millisecond, 0) * timing.Millisecond
 }
 
 // replicas returns how many replicas of the call's slot seem to be alive, and how many there are.
@@ -175,7 +176,7 @@ func (m *Machine) replicas() (alive, all int) {
 func (m *Machine) do(s Step) *Step {
 	done := m.yield != nil && m.yield(&s)
 	if !done {
-		m.yield, s.Err = nil, &dynamo.TimeoutError{Progress: dynamo.Unknown}
+		m.yield, s.Err = nil, &request.TimeoutError{Progress: request.Unknown}
 	}
 	return &s
 }
@@ -183,6 +184,6 @@ func (m *Machine) do(s Step) *Step {
 func (m *Machine) note(d Decision) { m.path = append(m.path, d) }
 
 // notStarted returns the error of a try that is now known to have no effect.
-func notStarted(timeout *dynamo.TimeoutError) error {
-	return &dynamo.TimeoutError{Acks: timeout.Acks, Progress: dynamo.NotStarted}
+func notStarted(timeout *request.TimeoutError) error {
+	return &request.TimeoutError{Acks: timeout.Acks, Progress: request.NotStarted}
 }

@@ -6,8 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -171,7 +172,7 @@ type driver struct {
 	op      *fakeOp
 	ring    *ring.Ring
 	slot    ring.Slot
-	now     dynamo.Time
+	now     timing.Time
 	script  []string
 }
 
@@ -190,9 +191,9 @@ func newDriver(t *testing.T, s story) *driver {
 	}
 	alive := func(id object.NodeID) bool { return !strings.Contains(s.down, d.nameOf(id)) }
 	d.machine = New(Call{Op: d.op, Slot: object.Slot(d.slot), Epoch: d.ring.Epoch(), Err: d.errorOf(s.first)}, View{
-		Timeout: 800 * dynamo.Millisecond, Alive: alive, Linked: alive,
-		Time:  func() dynamo.Time { return d.now },
-		Clock: func() object.HLC { return object.LastOf(int64(d.now / dynamo.Millisecond)) },
+		Timeout: 800 * timing.Millisecond, Alive: alive, Linked: alive,
+		Time:  func() timing.Time { return d.now },
+		Clock: func() object.HLC { return object.LastOf(int64(d.now / timing.Millisecond)) },
 		Ring:  func() *ring.Ring { return d.ring },
 	})
 	return d
@@ -232,13 +233,13 @@ func movingRing(t *testing.T, nodes []ring.Node) (*ring.Ring, ring.Slot) {
 func (d *driver) errorOf(result string) error {
 	limit := object.LastOf(limitMillis)
 	return map[string]error{
-		"unstarted":   &dynamo.TimeoutError{Progress: dynamo.NotStarted},
-		"slow":        &dynamo.TimeoutError{Progress: dynamo.NotStarted},
-		"unknown":     &dynamo.TimeoutError{Progress: dynamo.Unknown},
-		"stored":      &dynamo.TimeoutError{Progress: dynamo.Stored},
-		"forwarded":   &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Origin: wire.Origin{Node: 9}, Limit: limit}},
-		"transaction": &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Limit: limit, Ring: d.ring}},
-		"repeatable":  &dynamo.TimeoutError{Progress: dynamo.Forwarded, Attempt: dynamo.Attempt{Ring: d.ring, Repeatable: true}},
+		"unstarted":   &request.TimeoutError{Progress: request.NotStarted},
+		"slow":        &request.TimeoutError{Progress: request.NotStarted},
+		"unknown":     &request.TimeoutError{Progress: request.Unknown},
+		"stored":      &request.TimeoutError{Progress: request.Stored},
+		"forwarded":   &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Origin: wire.Origin{Node: 9}, Limit: limit}},
+		"transaction": &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Limit: limit, Ring: d.ring}},
+		"repeatable":  &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Ring: d.ring, Repeatable: true}},
 		"unavailable": &quorum.UnavailableError{Count: quorum.Count{Have: 1, Need: 2}},
 	}[result]
 }
@@ -251,7 +252,7 @@ func (d *driver) do(s *Step) {
 		return
 	case s.Kind == Write:
 		name = s.Op.(*fakeOp).name
-	case s.Kind == AdvanceClock && s.Clock != receiptStamp+1 && (d.now <= limitMillis*dynamo.Millisecond || s.Clock <= object.LastOf(limitMillis)):
+	case s.Kind == AdvanceClock && s.Clock != receiptStamp+1 && (d.now <= limitMillis*timing.Millisecond || s.Clock <= object.LastOf(limitMillis)):
 		d.t.Errorf("the limit has not passed: the time is %v and the clock %v", d.now, s.Clock)
 	}
 	if len(d.script) == 0 {
@@ -296,11 +297,11 @@ func (d *driver) answerOf(result string) []byte {
 }
 
 func (d *driver) result() string {
-	timeout, late := errors.AsType[*dynamo.TimeoutError](d.machine.Err())
+	timeout, late := errors.AsType[*request.TimeoutError](d.machine.Err())
 	switch {
 	case d.machine.Err() == nil:
 		return d.op.reply
-	case late && timeout.Progress != dynamo.NotStarted:
+	case late && timeout.Progress != request.NotStarted:
 		return "unknown"
 	}
 	return "refused"
@@ -308,28 +309,28 @@ func (d *driver) result() string {
 
 // fakeOp is never evaluated.
 type fakeOp struct {
-	dynamo.ForwardedOp
+	request.ForwardedOp
 	name, reply string
 	planned     string // the reply of a repeat that is decided
 	gone        bool
 }
 
-func (o *fakeOp) AppendReply(dst []byte) []byte         { return append(dst, o.reply...) }
-func (o *fakeOp) TakeReply(reply []byte)                { o.reply = string(reply) }
-func (o *fakeOp) Abandoned() bool                       { return o.gone }
-func (o *fakeOp) WantsReceipt() bool                    { return o.name != "" }
-func (o *fakeOp) Pops() bool                            { return o.name == "pop" }
-func (o *fakeOp) Decided() bool                         { return o.reply != "" }
-func (o *fakeOp) Cover(object.HLC)                      {}
-func (o *fakeOp) Confirm()                              { o.reply = o.planned }
-func (o *fakeOp) Renewal(object.HLC) dynamo.ForwardedOp { return &fakeOp{name: "renewal"} }
+func (o *fakeOp) AppendReply(dst []byte) []byte          { return append(dst, o.reply...) }
+func (o *fakeOp) TakeReply(reply []byte)                 { o.reply = string(reply) }
+func (o *fakeOp) Abandoned() bool                        { return o.gone }
+func (o *fakeOp) WantsReceipt() bool                     { return o.name != "" }
+func (o *fakeOp) Pops() bool                             { return o.name == "pop" }
+func (o *fakeOp) Decided() bool                          { return o.reply != "" }
+func (o *fakeOp) Cover(object.HLC)                       {}
+func (o *fakeOp) Confirm()                               { o.reply = o.planned }
+func (o *fakeOp) Renewal(object.HLC) request.ForwardedOp { return &fakeOp{name: "renewal"} }
 
 func (o *fakeOp) Excuse() bool {
 	o.reply = o.planned
 	return true
 }
 
-func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) dynamo.Repeat {
+func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) request.Repeat {
 	if first == nil {
 		return &fakeOp{name: "repeat", reply: "second", planned: "second"}
 	}

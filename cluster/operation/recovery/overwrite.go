@@ -4,8 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
@@ -14,16 +15,16 @@ import (
 // overwrite is the recovery of a write that only replaces or removes what it names. A run is the first try, or a repeat, that has timed out.
 type overwrite struct {
 	*Machine
-	runs  []dynamo.Attempt
+	runs  []request.Attempt
 	limit object.HLC       // no run has a later stamp
 	first *receipt.Receipt // of the latest run that has one
 	found bool             // that is the latest run of all
 }
 
 // recoverOverwrite completes an overwrite. The call keeps its timeout if that fails.
-func (m *Machine) recoverOverwrite(timeout *dynamo.TimeoutError) {
+func (m *Machine) recoverOverwrite(timeout *request.TimeoutError) {
 	m.end = m.view.Time() + patience*m.view.Timeout
-	o, ran := overwrite{Machine: m}, dynamo.ForwardedOp(m.call.Op)
+	o, ran := overwrite{Machine: m}, request.ForwardedOp(m.call.Op)
 	for {
 		traced := o.trace(timeout, ran)
 		if !traced {
@@ -53,19 +54,19 @@ func (m *Machine) recoverOverwrite(timeout *dynamo.TimeoutError) {
 }
 
 // lostRun returns the error of a plain write that may have run and can be traced, or nil for any other result.
-func lostRun(err error) *dynamo.TimeoutError {
-	timeout, ok := errors.AsType[*dynamo.TimeoutError](err)
-	if !ok || timeout.Attempt.Ring != nil || timeout.Progress != dynamo.Stored && timeout.Progress != dynamo.Forwarded {
+func lostRun(err error) *request.TimeoutError {
+	timeout, ok := errors.AsType[*request.TimeoutError](err)
+	if !ok || timeout.Attempt.Ring != nil || timeout.Progress != request.Stored && timeout.Progress != request.Forwarded {
 		return nil
 	}
 	return timeout
 }
 
 // trace looks for the receipt of a run, and moves the clock above the run's stamps. It returns false if the clock refuses, or time is up.
-func (o *overwrite) trace(timeout *dynamo.TimeoutError, ran dynamo.ForwardedOp) bool {
+func (o *overwrite) trace(timeout *request.TimeoutError, ran request.ForwardedOp) bool {
 	a := timeout.Attempt
 	o.runs = append(o.runs, a)
-	if timeout.Progress == dynamo.Stored {
+	if timeout.Progress == request.Stored {
 		o.note(OverwriteStored)
 		o.first = &receipt.Receipt{Primary: a.Node, First: a.After + 1, Last: a.Limit, Reply: ran.AppendReply(nil)}
 		o.limit, o.found = max(o.limit, a.Limit), true
@@ -91,7 +92,7 @@ func (o *overwrite) trace(timeout *dynamo.TimeoutError, ran dynamo.ForwardedOp) 
 }
 
 // repeat runs a repeat until it is decided, or nothing can decide it. The error is that of its latest try.
-func (o *overwrite) repeat(second dynamo.Repeat) error {
+func (o *overwrite) repeat(second request.Repeat) error {
 	second.Cover(o.limit)
 	for {
 		err := o.try(second, o.end)
@@ -141,10 +142,10 @@ func (o *overwrite) unseen() bool {
 }
 
 // write runs a renewal, and reports whether it has succeeded.
-func (m *Machine) write(op dynamo.ForwardedOp, end dynamo.Time) bool { return m.try(op, end) == nil }
+func (m *Machine) write(op request.ForwardedOp, end timing.Time) bool { return m.try(op, end) == nil }
 
 // try runs a repeat or a renewal, and runs it again after transient failures.
-func (m *Machine) try(op dynamo.ForwardedOp, end dynamo.Time) (err error) {
+func (m *Machine) try(op request.ForwardedOp, end timing.Time) (err error) {
 	for inTime := true; inTime; inTime = m.backOff(end) {
 		err = m.do(Step{Kind: Write, Op: op, Until: end}).Err
 		if !m.retryable(err) {
@@ -164,7 +165,7 @@ type evidence struct {
 
 // collect asks all replicas, again and again while a replica that seems alive and is not overdue does not answer. It waits even if it has the receipt, because
 // a repeat would be forwarded to a silent primary and get lost too. complete is false if time is up.
-func (m *Machine) collect(a dynamo.Attempt) (_ evidence, complete bool) {
+func (m *Machine) collect(a request.Attempt) (_ evidence, complete bool) {
 	for {
 		current := m.view.Ring()
 		p := current.PartitionOf(ring.Slot(m.call.Slot))
@@ -193,7 +194,7 @@ func (m *Machine) collect(a dynamo.Attempt) (_ evidence, complete bool) {
 
 // collectUntilFinal returns evidence that has the receipt, or that was collected after the run's limit. complete is also false if the clock refuses
 // to pass the limit.
-func (m *Machine) collectUntilFinal(a dynamo.Attempt) (_ evidence, complete bool) {
+func (m *Machine) collectUntilFinal(a request.Attempt) (_ evidence, complete bool) {
 	if m.untilPast(a) > 0 {
 		s, complete := m.collect(a)
 		if !complete || s.receipt() != nil {

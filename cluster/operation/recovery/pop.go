@@ -1,8 +1,9 @@
 package recovery
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
@@ -11,8 +12,8 @@ import (
 
 // recoverPop delivers the elements that a pop has taken. If no replica knows of the pop, it undoes the pop, and the call's error becomes
 // transient. It returns false if the call keeps its timeout.
-func (m *Machine) recoverPop(timeout *dynamo.TimeoutError) bool {
-	if timeout.Progress == dynamo.Stored {
+func (m *Machine) recoverPop(timeout *request.TimeoutError) bool {
+	if timeout.Progress == request.Stored {
 		m.note(PopStored)
 		m.call.Err = nil // at worst the element is delivered again
 		return true
@@ -43,7 +44,7 @@ func (m *Machine) recoverPop(timeout *dynamo.TimeoutError) bool {
 }
 
 // renew undoes a pop that has no receipt after its limit, and returns the final verdict on the pop. A renewal may run many times.
-func (m *Machine) renew(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
+func (m *Machine) renew(a request.Attempt, end timing.Time) (receipt.Receipt, receipt.Verdict) {
 	for inTime := true; inTime; inTime = m.backOff(end) {
 		renewed := m.write(m.call.Op.Renewal(a.After), end)
 		if !renewed {
@@ -61,7 +62,7 @@ func (m *Machine) renew(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, rec
 
 // findPop is find for a pop. If the replicas lack the receipt, it also asks the fallbacks that may have stood in for them. A fallback
 // passes the removal on as a hint, which has no receipt, and no renewal can save the element after that.
-func (m *Machine) findPop(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
+func (m *Machine) findPop(a request.Attempt, end timing.Time) (receipt.Receipt, receipt.Verdict) {
 	found, verdict := m.find(a, end)
 	current := m.view.Ring()
 	p := current.PartitionOf(ring.Slot(m.call.Slot))

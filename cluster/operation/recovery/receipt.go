@@ -5,8 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -44,7 +45,7 @@ type answer struct {
 }
 
 // ask asks one node for the receipt of a write. The verdict is Unknown if the node has not answered.
-func (m *Machine) ask(id ring.NodeID, p ring.Partition, a dynamo.Attempt) (_ answer, answered bool) {
+func (m *Machine) ask(id ring.NodeID, p ring.Partition, a request.Attempt) (_ answer, answered bool) {
 	name := receipt.NameOf(uint16(p), a.Origin)
 	question := binary.BigEndian.AppendUint64(name[:], uint64(a.After))
 	s := m.do(Step{Kind: Ask, Node: object.NodeID(id), Question: question, Duration: m.view.Timeout / 4})
@@ -65,7 +66,7 @@ func (m *Machine) mayAnswer(id ring.NodeID) bool {
 }
 
 // find looks for the receipt of a pop. It asks again while a replica that seems alive does not answer.
-func (m *Machine) find(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
+func (m *Machine) find(a request.Attempt, end timing.Time) (receipt.Receipt, receipt.Verdict) {
 	for {
 		found, verdict, silent := m.poll(a)
 		again := silent && m.backOff(end)
@@ -77,7 +78,7 @@ func (m *Machine) find(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, rece
 }
 
 // findAfterLimit is find at a time when the write cannot start any more.
-func (m *Machine) findAfterLimit(a dynamo.Attempt, end dynamo.Time) (receipt.Receipt, receipt.Verdict) {
+func (m *Machine) findAfterLimit(a request.Attempt, end timing.Time) (receipt.Receipt, receipt.Verdict) {
 	passed := m.passLimit(a)
 	if !passed {
 		return receipt.Receipt{}, receipt.Unknown
@@ -87,7 +88,7 @@ func (m *Machine) findAfterLimit(a dynamo.Attempt, end dynamo.Time) (receipt.Rec
 
 // poll asks each replica once, until one has the receipt. Absent needs that answer from a majority, and some answer from every replica
 // that seems alive. silent reports that such a replica has not answered. During a move, the nodes of the other list get the rows too.
-func (m *Machine) poll(a dynamo.Attempt) (_ receipt.Receipt, _ receipt.Verdict, silent bool) {
+func (m *Machine) poll(a request.Attempt) (_ receipt.Receipt, _ receipt.Verdict, silent bool) {
 	current := m.view.Ring()
 	p := current.PartitionOf(ring.Slot(m.call.Slot))
 	replicas, absent := current.PreferenceList(p), 0

@@ -1,7 +1,8 @@
 package recovery
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -27,11 +28,11 @@ const (
 // Step is one thing that a Machine needs done.
 type Step struct {
 	Kind     Kind
-	Duration dynamo.Time
+	Duration timing.Time
 	// Until ends a Rerun, a Resend or a Write, if its usual timeout has not ended it before.
-	Until    dynamo.Time
-	Op       dynamo.ForwardedOp
-	Try      dynamo.Try
+	Until    timing.Time
+	Op       request.ForwardedOp
+	Try      request.Try
 	Node     object.NodeID
 	Question []byte
 	Clock    object.HLC

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -24,7 +26,7 @@ type attempt struct {
 	void   bool  // it has locked keys after its stamp, and so does not count
 }
 
-func newAttempt(t *Transaction, h Host, began dynamo.Time, d dynamo.Discoverer) *attempt {
+func newAttempt(t *Transaction, h Host, began timing.Time, d request.Discoverer) *attempt {
 	a := &attempt{Transaction: t, loans: loans{t: t, host: h, began: began}, assembly: dynamo.NewAssembly(t.Options, t.Op, t.Write, t.level())}
 	a.discovery.enabled = d != nil
 	if d != nil && d.Programs() > 0 {
@@ -45,7 +47,7 @@ func (a *attempt) begin(age object.Stamp) (err error) {
 func (a *attempt) issue(above object.HLC, n int) (object.Stamp, error) {
 	hlc, ok := a.host.Tick(above, n)
 	if !ok {
-		return object.Stamp{}, dynamo.ErrClockCeiling
+		return object.Stamp{}, request.ErrClockCeiling
 	}
 	return object.Stamp{HLC: hlc, Node: a.Options.ID, Inc: a.Options.Inc}, nil
 }

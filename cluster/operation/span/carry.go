@@ -3,14 +3,14 @@ package span
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 // votePatience is how long a node may take to vote. After that a Call asks all replicas, of which any two are enough.
-const votePatience = 200 * dynamo.Millisecond
+const votePatience = 200 * timing.Millisecond
 
 // newCarrier returns the stepper for Prepare, Check and Commit; nil unless all slots qualify. With a mixture of Calls and multi-steps, one
 // kind would wait for the other.

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -51,14 +53,14 @@ func commit(a *attempt) error {
 	}
 	a.releaseUnchanged(c.readers)
 	if !c.finish() || !met {
-		return timeout(dynamo.Unknown)
+		return timeout(request.Unknown)
 	}
 	return nil
 }
 
 func mayTakeEffect(err error) bool {
-	t, ok := errors.AsType[*dynamo.TimeoutError](err)
-	return ok && t.Progress == dynamo.Unknown
+	t, ok := errors.AsType[*request.TimeoutError](err)
+	return ok && t.Progress == request.Unknown
 }
 
 // sortParts finds the readers and the writers, and returns the slots that were not touched.
@@ -89,7 +91,7 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 	if len(c.writers) == 0 {
 		return nil
 	}
-	delay := uint32(c.delay() / dynamo.Millisecond)
+	delay := uint32(c.delay() / timing.Millisecond)
 	frees := c.assembly.Frees()
 	c.steps = make([]*Call, 0, len(c.writers))
 	sync := c.assembly.NeedsSync()
@@ -117,10 +119,10 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 		size := call.Step.Entry.Size()
 		c.bytes, largest = c.bytes+size, max(largest, size)
 	}
-	if err := c.checkBytes(); err != nil || largest <= dynamo.MaxEntryBytes {
+	if err := c.checkBytes(); err != nil || largest <= request.MaxSendBytes {
 		return err
 	}
-	return dynamo.ErrTooLarge
+	return request.ErrTooLarge
 }
 
 // addRecords gives each entry what the readers of the outbox need.
@@ -159,9 +161,9 @@ func (p *part) record() *wire.Record {
 // delay returns how much longer than usual a prepared entry waits for its coordinator.
 //
 // A slot that finishes by itself proves only a majority. At a higher level, the client would then get a timeout.
-func (c *committer) delay() dynamo.Time {
-	d := dynamo.Time(len(c.Touched))*timePerSlot + dynamo.CarryTime(c.bytes)
-	if !dynamo.MajorityMeets(c.WriteLevel.Level) {
+func (c *committer) delay() timing.Time {
+	d := timing.Time(len(c.Touched))*timePerSlot + timing.CarryTime(c.bytes)
+	if !txn.MajorityMeets(c.WriteLevel.Level) {
 		d += c.Timeout
 	}
 	return d
@@ -210,21 +212,21 @@ func (c *committer) decide() (committed, met bool, err error) {
 		c.assertPrepared()
 	}
 	call := c.steps[0]
-	wait := patience*c.Timeout + 2*dynamo.CarryTime(call.Step.Bytes())
-	end, until := c.host.Time()+wait, c.host.Now().Add(int64((wait+c.Timeout)/dynamo.Millisecond)).EndOfMilli()
+	wait := patience*c.Timeout + 2*timing.CarryTime(call.Step.Bytes())
+	end, until := c.host.Time()+wait, c.host.Now().Add(int64((wait+c.Timeout)/timing.Millisecond)).EndOfMilli()
 	call.Step.Entry.Span.Until = until
 	var failures pauses
 	for cause := errLost; ; {
 		c.runDecision(call)
 		switch err := call.failure(); {
 		case err == nil:
-			return true, call.Step.Reply.Verdict == wire.VerdictDone || dynamo.MajorityMeets(c.WriteLevel.Level), nil
+			return true, call.Step.Reply.Verdict == wire.VerdictDone || txn.MajorityMeets(c.WriteLevel.Level), nil
 		case errors.Is(err, errLost) && c.host.Now() <= until: // later the decision may have been dropped, and the reply has brought that clock
 			return false, false, cause
 		case call.Err == nil, c.host.Time() > end, !failures.sleep(c.host):
-			return false, false, timeout(dynamo.Unknown)
+			return false, false, timeout(request.Unknown)
 		case call.Step.Kind == wire.StepCommit:
-			if _, late := errors.AsType[*dynamo.TimeoutError](err); !late {
+			if _, late := errors.AsType[*request.TimeoutError](err); !late {
 				cause = err
 			}
 		}

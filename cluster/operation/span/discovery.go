@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -64,9 +64,9 @@ func mayBeOfGuess(err error) bool {
 		return limit.Limit != LimitTime
 	}
 	_, unavailable := errors.AsType[*quorum.UnavailableError](err)
-	_, level := errors.AsType[*dynamo.KeyLevelError](err)
-	_, remote := errors.AsType[*dynamo.RemoteError](err)
-	return unavailable || level || remote || errors.Is(err, dynamo.ErrTooLarge) || errors.Is(err, object.ErrMemory) || errors.Is(err, object.ErrUnreachable)
+	_, level := errors.AsType[*request.KeyLevelError](err)
+	_, remote := errors.AsType[*request.RemoteError](err)
+	return unavailable || level || remote || errors.Is(err, request.ErrTooLarge) || errors.Is(err, object.ErrMemory) || errors.Is(err, object.ErrUnreachable)
 }
 
 // listEnds returns the encoded references to n elements at each end of a list. A key of another type has no elements there.

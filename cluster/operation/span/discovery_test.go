@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -22,8 +22,8 @@ type searchOp struct {
 type getter func(name string) (value string, ok bool)
 
 func (op *searchOp) Reads() object.ReadSet { return object.ReadSet{Keys: op.keys, Open: true} }
-func (op *searchOp) Needs() dynamo.Needs   { return dynamo.Needs{Discovery: op} }
-func (*searchOp) Outcome() dynamo.Outcome  { return dynamo.Outcome{} }
+func (op *searchOp) Needs() request.Needs  { return request.Needs{Discovery: op} }
+func (*searchOp) Outcome() request.Outcome { return request.Outcome{} }
 func (*searchOp) Programs() int            { return 0 }
 func (op *searchOp) Forget()               { op.keys = nil }
 

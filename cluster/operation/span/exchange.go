@@ -1,7 +1,7 @@
 package span
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -16,7 +16,7 @@ type exchange struct {
 	*stepper
 	calls []*Call
 	// patience is how long a node may take, and followerPatience the same for a peer that is no primary.
-	patience, followerPatience dynamo.Time
+	patience, followerPatience timing.Time
 	// These make the steps. The wave has the peers that are asked anyway. atFollower returns node 0 for a malformed result.
 	atPrimary  func(*Call, wave) wire.SlotStep
 	atFollower func(*wire.SlotStep, *wire.SlotResult, wave) (object.NodeID, wire.SlotStep)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -57,7 +57,7 @@ func (f *finisher) complete(h Host, calls []*Call) (met bool) {
 		for i, call := range calls {
 			if call.failure() != nil {
 				failed = append(failed, f.left[i])
-			} else if call.Step.Reply.Verdict != wire.VerdictDone && !dynamo.MajorityMeets(f.level.Level) {
+			} else if call.Step.Reply.Verdict != wire.VerdictDone && !txn.MajorityMeets(f.level.Level) {
 				met = false
 			}
 		}
@@ -82,7 +82,7 @@ func meetsEntries(level quorum.Choice) bool {
 	return !level.Sloppy && (level.Level == quorum.Quorum || level.Level == quorum.Linear || level.Level == quorum.All)
 }
 
-// Resolve does for the entry of a dynamo.EventDoubt what its coordinator has left undone. It tries once: the partition reports the entry
+// Resolve does for the entry of a local.EventDoubt what its coordinator has left undone. It tries once: the partition reports the entry
 // again while it stays. Any number of nodes may resolve an entry, also while the coordinator is alive.
 func Resolve(h Host, e *wire.Entry) error { return ResolveAll(h, []*wire.Entry{e}) }
 

@@ -3,7 +3,9 @@ package span
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -14,7 +16,7 @@ type Home struct {
 	Slot  object.Slot
 	Batch uint64
 	// After Until, only a conflict leads to another attempt, since other batches wait. Zero is no limit.
-	Until dynamo.Time
+	Until timing.Time
 	// Replies returns the replies for the receipts of the decision. An error aborts the transaction.
 	Replies func(*Unfinished) ([][]byte, error)
 }
@@ -32,13 +34,13 @@ func (u *Unfinished) Finish(h Host, level quorum.Choice) error {
 		f.left = append(f.left, preparedSlot{slot: slot})
 	}
 	if !f.complete(h, f.send(h)) {
-		return timeout(dynamo.Unknown)
+		return timeout(request.Unknown)
 	}
 	return nil
 }
 
 // overdue reports whether a batch must not be tried again after a failure. h may be nil.
-func (h *Home) overdue(now dynamo.Time) bool { return h != nil && h.Until != 0 && now > h.Until }
+func (h *Home) overdue(now timing.Time) bool { return h != nil && h.Until != 0 && now > h.Until }
 
 func (t *Transaction) noteRival(slot object.Slot, rival wire.Home) {
 	if rival == 0 {
@@ -81,7 +83,7 @@ func (c *committer) addReplies() (err error) {
 		return nil
 	}
 	var unfinished *Unfinished
-	if !c.finisher().enough() || !dynamo.MajorityMeets(c.WriteLevel.Level) {
+	if !c.finisher().enough() || !txn.MajorityMeets(c.WriteLevel.Level) {
 		unfinished = &Unfinished{ID: c.id, Slots: slotsOf(c.writers)}
 	}
 	s := &c.steps[0].Step

@@ -4,7 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -19,25 +20,25 @@ type Host interface {
 	Run(calls []*Call)
 	Post(calls []*Call)
 	// Sleep returns false if the node is stopping.
-	Sleep(d dynamo.Time) bool
+	Sleep(d timing.Time) bool
 
-	Time() dynamo.Time
-	// Now and Tick are those of dynamo.Host.
+	Time() timing.Time
+	// Now and Tick are those of local.Host.
 	Now() object.HLC
 	Tick(above object.HLC, n int) (object.HLC, bool)
 	Random() uint64
 }
 
-// Call is one step for one slot. The Host makes it a dynamo.Request with the usual timeout, and with Level as both levels.
+// Call is one step for one slot. The Host makes it a request.Request with the usual timeout, and with Level as both levels.
 type Call struct {
 	Slot  object.Slot
 	Level quorum.Choice
-	Step  dynamo.SpanStep
+	Step  request.SpanStep
 	Err   error
 }
 
 func newCall(slot object.Slot, level quorum.Choice, step wire.Step) *Call {
-	return &Call{Slot: slot, Level: level, Step: dynamo.SpanStep{Step: step}}
+	return &Call{Slot: slot, Level: level, Step: request.SpanStep{Step: step}}
 }
 
 func atQuorum() quorum.Choice { return quorum.Choice{Level: quorum.Quorum} }
@@ -75,7 +76,7 @@ func (c *Call) failure() error {
 	case wire.VerdictLost:
 		return errLost
 	case wire.VerdictLarge:
-		return dynamo.ErrTooLarge
+		return request.ErrTooLarge
 	case wire.VerdictAlone:
 		return ErrAlone
 	}
@@ -87,10 +88,10 @@ var errReply = errors.New("span: the reply of a primary cannot be read")
 // pauses are the pauses between the tries of something that fails. They double, and each is drawn at random below its limit.
 type pauses struct{ tries int }
 
-const longestPause = 64 * dynamo.Millisecond
+const longestPause = 64 * timing.Millisecond
 
 func (p *pauses) sleep(h Host) bool {
 	p.tries++
-	most := backoff.Doubling[dynamo.Time]{First: dynamo.Millisecond, Longest: longestPause}.Doubled(p.tries)
-	return h.Sleep(most/2 + dynamo.Time(h.Random()%uint64(most/2)))
+	most := backoff.Doubling[timing.Time]{First: timing.Millisecond, Longest: longestPause}.Doubled(p.tries)
+	return h.Sleep(most/2 + timing.Time(h.Random()%uint64(most/2)))
 }

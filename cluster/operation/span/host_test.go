@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -27,7 +29,7 @@ type scriptedHost struct {
 	lines []string
 	steps []wire.Step // all so far
 
-	time   dynamo.Time
+	time   timing.Time
 	clock  object.HLC
 	until  object.HLC
 	values map[string]string // by key
@@ -100,7 +102,7 @@ func (h *scriptedHost) answer(c *Call, answer string) {
 		}
 	case "timeout":
 		h.time += testTimeout
-		c.Err = timeout(dynamo.NotStarted)
+		c.Err = timeout(request.NotStarted)
 	case "unavailable":
 		c.Err = &quorum.UnavailableError{Count: quorum.Count{Have: 1, Need: 2, Of: 3}}
 	case "broken":
@@ -128,8 +130,8 @@ func (h *scriptedHost) lend(name string) []byte {
 	return object.AppendLent(nil, &k, nil)
 }
 
-func (h *scriptedHost) Sleep(d dynamo.Time) bool { h.time += d; return true }
-func (h *scriptedHost) Time() dynamo.Time        { return h.time }
+func (h *scriptedHost) Sleep(d timing.Time) bool { h.time += d; return true }
+func (h *scriptedHost) Time() timing.Time        { return h.time }
 func (h *scriptedHost) Now() object.HLC          { return h.clock }
 func (h *scriptedHost) Random() uint64           { return 0 }
 
@@ -144,7 +146,7 @@ func (h *scriptedHost) stepsOf(kind wire.StepKind) []wire.Step {
 	return slices.DeleteFunc(slices.Clone(h.steps), func(s wire.Step) bool { return s.Kind != kind })
 }
 
-const testTimeout = 1000 * dynamo.Millisecond
+const testTimeout = 1000 * timing.Millisecond
 
 // testOp appends "+" to its keys that begin with w, and reads its other keys. The digit in the name of a key is its slot.
 type testOp struct {
@@ -164,8 +166,8 @@ func keysOf(names string) (keys []object.KeyRef) {
 func (op *testOp) Reads() object.ReadSet   { return object.ReadSet{Keys: op.keys, Open: true} }
 func (op *testOp) Likely() []object.KeyRef { return op.likely }
 
-func (op *testOp) Needs() dynamo.Needs  { return dynamo.Needs{Guess: op} }
-func (*testOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+func (op *testOp) Needs() request.Needs  { return request.Needs{Guess: op} }
+func (*testOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (op *testOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	op.stamps = append(op.stamps, in.Stamp)
@@ -184,15 +186,15 @@ func (op *testOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 
 func transactionOf(op *testOp) *Transaction {
 	return &Transaction{
-		Op: op, Write: true, ReadLevel: atQuorum(), WriteLevel: atQuorum(), Timeout: testTimeout, Options: &dynamo.Options{ID: 1, Inc: 1},
+		Op: op, Write: true, ReadLevel: atQuorum(), WriteLevel: atQuorum(), Timeout: testTimeout, Options: &local.Options{ID: 1, Inc: 1},
 		SlotOf: func(ref object.KeyRef) object.Slot { return object.Slot(ref.Name[1] - '0') },
 	}
 }
 
 // resultOf names the error of a transaction.
 func resultOf(err error) string {
-	if t, ok := errors.AsType[*dynamo.TimeoutError](err); ok {
-		return map[dynamo.Progress]string{dynamo.Unknown: "unknown", dynamo.NotStarted: "not started"}[t.Progress]
+	if t, ok := errors.AsType[*request.TimeoutError](err); ok {
+		return map[request.Progress]string{request.Unknown: "unknown", request.NotStarted: "not started"}[t.Progress]
 	}
 	if _, ok := errors.AsType[*quorum.UnavailableError](err); ok {
 		return "unavailable"

@@ -1,7 +1,8 @@
 package span
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -10,29 +11,29 @@ const (
 	// A transaction is large from so many steps on, or so many keys in its steps.
 	largeSteps, largeKeys = 1024, 4096
 	// timePerKey is how long the coordinator may compute for each key between two steps, apart from scripts.
-	timePerKey = dynamo.Millisecond / 100
+	timePerKey = timing.Millisecond / 100
 	// limitPerKey is how much longer than Limits.Time a large transaction may take for each key.
-	limitPerKey = dynamo.Millisecond / 5
+	limitPerKey = timing.Millisecond / 5
 )
 
 // timeLimit returns how long the transaction may take. A fixed limit would stop a queue for good, once its backlog is large enough.
-func (t *Transaction) timeLimit() dynamo.Time {
+func (t *Transaction) timeLimit() timing.Time {
 	if t.mostKeys < largeKeys {
 		return t.Limits.Time
 	}
-	return t.Limits.Time + dynamo.Time(t.mostKeys)*limitPerKey
+	return t.Limits.Time + timing.Time(t.mostKeys)*limitPerKey
 }
 
 // meteredHost keeps the node busy while the steps of a large transaction succeed. The transaction then keeps its keys, and the operations that
 // wait for these keys do not time out.
 type meteredHost struct {
 	Host
-	progress    func(pause dynamo.Time)
+	progress    func(pause timing.Time)
 	steps, keys int
 }
 
 // metered returns the host of one attempt.
-func metered(h Host, o *dynamo.Options) Host {
+func metered(h Host, o *local.Options) Host {
 	if o.Progress == nil {
 		return h
 	}
@@ -58,7 +59,7 @@ func countDone(host Host, steps, keys int) {
 		return
 	}
 	if h.steps, h.keys = h.steps+steps, h.keys+keys; h.steps >= largeSteps || h.keys >= largeKeys {
-		h.progress(dynamo.Time(h.keys) * timePerKey)
+		h.progress(timing.Time(h.keys) * timePerKey)
 	}
 }
 

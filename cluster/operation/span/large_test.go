@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -16,7 +16,7 @@ func TestLargeTransactionGetsMoreTime(t *testing.T) {
 		op.keys = append(op.keys, keysOf(fmt.Sprint("r2-", i))...)
 	}
 	tx, progress := transactionOf(op), 0
-	tx.Limits.Time, tx.Options.Progress = 5, func(dynamo.Time) { progress++ }
+	tx.Limits.Time, tx.Options.Progress = 5, func(timing.Time) { progress++ }
 	err := tx.Run(newScriptedHost(t, "lock 1, lock 2 = timeout\n post release 1, release 2\n lock 1, lock 2\n check! 1, check! 2"))
 	if err != nil || progress != 2 {
 		t.Errorf("the transaction has reported progress %d times, and ended with %v", progress, err)

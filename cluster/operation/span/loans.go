@@ -6,7 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -16,7 +17,7 @@ import (
 type loans struct {
 	t       *Transaction
 	host    Host
-	began   dynamo.Time // the first attempt
+	began   timing.Time // the first attempt
 	id, age object.Stamp
 	ends    []byte // the references that are added for the keys of the first round trip: see listEnds
 
@@ -55,7 +56,7 @@ func (p *part) newCall(level quorum.Choice, step wire.Step) *Call {
 	if c == nil {
 		return newCall(p.slot, level, step)
 	}
-	*c, p.spare = Call{Slot: p.slot, Level: level, Step: dynamo.SpanStep{Step: step}}, nil
+	*c, p.spare = Call{Slot: p.slot, Level: level, Step: request.SpanStep{Step: step}}, nil
 	return c
 }
 
@@ -200,7 +201,7 @@ func (ls *loans) lock(calls []*Call) error {
 }
 
 // spent returns how long the transaction has run, without its waits for a turn.
-func (ls *loans) spent() dynamo.Time { return ls.host.Time() - ls.began - ls.t.queued }
+func (ls *loans) spent() timing.Time { return ls.host.Time() - ls.began - ls.t.queued }
 
 // announce calls Transaction.Finds with the keys that borrow is about to lock.
 func (ls *loans) announce(wants []want) error {
@@ -262,22 +263,22 @@ func (ls *loans) ask(calls []*Call, w *want) []*Call {
 
 const (
 	// timePerSlot is how much longer a transaction may keep its keys from others for each of its slots.
-	timePerSlot = 2 * dynamo.Millisecond
+	timePerSlot = 2 * timing.Millisecond
 	// longestHold is how long keys stay locked without a limit on time.
-	longestHold = 600_000 * dynamo.Millisecond
+	longestHold = 600_000 * timing.Millisecond
 )
 
 // completeLock sets the limits of a lock. Others may take its keys after a time that grows with each attempt: so a lost Release delays
 // them for one timeout only, and yet a long transaction comes to its end.
 func (ls *loans) completeLock(s *wire.Step) {
 	t, spent := ls.t, ls.spent()
-	millis := func(d dynamo.Time) uint32 { return uint32(min(max(d/dynamo.Millisecond, 1), math.MaxUint32)) }
+	millis := func(d timing.Time) uint32 { return uint32(min(max(d/timing.Millisecond, 1), math.MaxUint32)) }
 	lasts := longestHold
 	if t.Limits.Time > 0 {
 		lasts = t.timeLimit() - spent + t.Timeout
 	}
 	s.Age, s.Writes, s.MaxBytes = ls.age, t.Write, math.MaxInt32
-	s.Patience, s.Lasts = millis(t.Timeout+2*spent+dynamo.Time(len(ls.parts))*timePerSlot), millis(lasts)
+	s.Patience, s.Lasts = millis(t.Timeout+2*spent+timing.Time(len(ls.parts))*timePerSlot), millis(lasts)
 	if t.Home != nil {
 		s.Home = wire.HomeAt(t.Home.Slot)
 	}
@@ -298,7 +299,7 @@ func (ls *loans) take(c *Call) error {
 	case err == nil:
 	case c.Step.Batch == 0 && !slices.ContainsFunc(waiting, func(w *want) bool { return !w.optional }):
 		return nil
-	case c.Err == nil && reply.Verdict == wire.VerdictLarge && most > 0 && most <= dynamo.MaxEntryBytes:
+	case c.Err == nil && reply.Verdict == wire.VerdictLarge && most > 0 && most <= request.MaxSendBytes:
 		return &LimitError{LimitBytes, int64(most)}
 	default:
 		return err

@@ -3,7 +3,7 @@ package span
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -55,7 +55,7 @@ const (
 	// Each step raises these limits, so that a full window of usual keys qualifies.
 	keysPerStep, bytesPerStep = 2, 1536
 	// multiPatience is how long a node may take. A follower that only compares gets less time, since a Call can ask the other follower.
-	multiPatience, comparePatience = 400 * dynamo.Millisecond, 50 * dynamo.Millisecond
+	multiPatience, comparePatience = 400 * timing.Millisecond, 50 * timing.Millisecond
 )
 
 // stepper makes the multi-steps of one attempt, by one ring.
@@ -75,7 +75,7 @@ func newStepper(t *Transaction, id object.Stamp) *stepper {
 	if r == nil {
 		return nil
 	}
-	budget := max(min(t.Timeout/2, multiPatience)/dynamo.Millisecond, 1)
+	budget := max(min(t.Timeout/2, multiPatience)/timing.Millisecond, 1)
 	head := wire.Header{Epoch: uint64(r.Epoch()), Asker: t.Options.Inc, Budget: uint32(budget)}
 	return &stepper{ring: r, self: t.Options.ID, template: wire.MultiStep{Header: head, Attempt: id}}
 }
@@ -142,7 +142,7 @@ func (s *stepper) add(w *wave, to object.NodeID, step wire.SlotStep, item int) {
 }
 
 // send sends a wave. The peers come first, so they work while this node does.
-func (s *stepper) send(c Courier, now object.HLC, w wave, patience dynamo.Time) {
+func (s *stepper) send(c Courier, now object.HLC, w wave, patience timing.Time) {
 	for _, call := range w {
 		call.Message.HLC = now
 		call.limit(patience)
@@ -155,8 +155,8 @@ func (s *stepper) send(c Courier, now object.HLC, w wave, patience dynamo.Time) 
 	}
 }
 
-func (c *MultiCall) limit(patience dynamo.Time) {
-	c.Message.Budget = min(c.Message.Budget, uint32(patience/dynamo.Millisecond))
+func (c *MultiCall) limit(patience timing.Time) {
+	c.Message.Budget = min(c.Message.Budget, uint32(patience/timing.Millisecond))
 }
 
 func (s *stepper) await(c Courier, w wave) {

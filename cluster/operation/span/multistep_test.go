@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -124,7 +124,7 @@ func TestMultiStepsCountAsProgress(t *testing.T) {
 		op.keys = append(op.keys, keysOf(fmt.Sprint("r", slot))...)
 	}
 	tx, progress := transactionOf(op), 0
-	tx.Options.Progress = func(dynamo.Time) { progress++ }
+	tx.Options.Progress = func(timing.Time) { progress++ }
 	tx.SlotOf = func(ref object.KeyRef) object.Slot {
 		slot, _ := strconv.Atoi(string(ref.Name[1:]))
 		return object.Slot(slot)

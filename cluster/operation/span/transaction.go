@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -12,13 +14,13 @@ import (
 
 // Transaction is one operation on keys of several slots.
 type Transaction struct {
-	Op                    dynamo.Op
+	Op                    request.Op
 	Write                 bool
 	ReadLevel, WriteLevel quorum.Choice
 	SlotOf                func(object.KeyRef) object.Slot
 	Limits                Limits
-	Options               *dynamo.Options // of the node's partitions
-	Timeout               dynamo.Time     // of a call
+	Options               *local.Options // of the node's partitions
+	Timeout               timing.Time    // of a call
 	// Detach begins calls and returns at once. When they have ended, it calls then on another goroutine. If Detach is nil, Run waits for Finish.
 	Detach func(calls []*Call, then func(Host))
 	// Home is set for the transaction of a dynamo.HomeBatch.
@@ -39,7 +41,7 @@ type Transaction struct {
 
 	courier  Courier
 	mostKeys int         // that an attempt has asked for
-	queued   dynamo.Time // how long its locks have waited for their turn, as far as that is known
+	queued   timing.Time // how long its locks have waited for their turn, as far as that is known
 }
 
 // Validation makes a commit depend on keys that the transaction has not locked. Unlike Confirm, it runs when plain reads wait for the
@@ -56,7 +58,7 @@ type Validation struct {
 type Limits struct {
 	Keys  int
 	Bytes int // of the rows that it reads and writes
-	Time  dynamo.Time
+	Time  timing.Time
 }
 
 // Limit names a field of Limits.
@@ -98,7 +100,7 @@ const (
 	unavailableAttempts = 6
 )
 
-// Run runs the transaction, in as many attempts as it takes. After a dynamo.TimeoutError whose Progress is Unknown it may still take
+// Run runs the transaction, in as many attempts as it takes. After a request.TimeoutError whose Progress is Unknown it may still take
 // effect. After any other error nothing was stored.
 func (t *Transaction) Run(h Host) error {
 	began := h.Time()
@@ -125,7 +127,7 @@ func (t *Transaction) Run(h Host) error {
 		// A conflict uses up no patience. The transaction keeps its age, so it gets its turn after the older transactions.
 		now := h.Time()
 		if errors.Is(err, errLost) {
-			failing = min(now, began+dynamo.MaxBusyWait)
+			failing = min(now, began+timing.MaxBusyWait)
 		} else if t.Home.overdue(now) {
 			return err
 		}
@@ -143,24 +145,24 @@ func (t *Transaction) Run(h Host) error {
 
 // mayPass reports whether an attempt has stored nothing, and the next one may succeed.
 func mayPass(err error, failures int) bool {
-	if timeout, ok := errors.AsType[*dynamo.TimeoutError](err); ok {
-		return timeout.Progress == dynamo.NotStarted
+	if timeout, ok := errors.AsType[*request.TimeoutError](err); ok {
+		return timeout.Progress == request.NotStarted
 	}
 	if unavailable, ok := errors.AsType[*quorum.UnavailableError](err); ok {
 		return unavailable.Have >= unavailable.Need || failures < unavailableAttempts
 	}
-	return errors.Is(err, errLost) || errors.Is(err, dynamo.ErrOverloaded) || errors.Is(err, dynamo.ErrClockCeiling)
+	return errors.Is(err, errLost) || errors.Is(err, request.ErrOverloaded) || errors.Is(err, request.ErrClockCeiling)
 }
 
 func givenUp(err error) error {
 	if errors.Is(err, errLost) {
-		return timeout(dynamo.NotStarted)
+		return timeout(request.NotStarted)
 	}
 	return err
 }
 
-func timeout(p dynamo.Progress) error {
-	return &dynamo.TimeoutError{Acks: quorum.Count{Need: 1, Of: 1}, Progress: p}
+func timeout(p request.Progress) error {
+	return &request.TimeoutError{Acks: quorum.Count{Need: 1, Of: 1}, Progress: p}
 }
 
 // level returns the level by which the transaction is judged.

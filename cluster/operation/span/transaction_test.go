@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -140,9 +141,9 @@ func TestEntries(t *testing.T) {
 
 type compoundOp struct{ *testOp }
 
-func (op compoundOp) Needs() dynamo.Needs  { return dynamo.Needs{Compound: op} }
-func (compoundOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
-func (compoundOp) IsCompound() bool        { return true }
+func (op compoundOp) Needs() request.Needs  { return request.Needs{Compound: op} }
+func (compoundOp) Outcome() request.Outcome { return request.Outcome{} }
+func (compoundOp) IsCompound() bool         { return true }
 
 // A power cut that takes the decision or a prepared entry would leave a part of the transaction.
 func TestAllEntriesAreSynced(t *testing.T) {
@@ -169,7 +170,7 @@ func TestEntriesWaitLongerAtAll(t *testing.T) {
 		}
 		return h.stepsOf(wire.StepPrepare)[0].Delay
 	}
-	if atQuorum, atAll := delayAt(quorum.Quorum), delayAt(quorum.All); atAll != atQuorum+uint32(testTimeout/dynamo.Millisecond) {
+	if atQuorum, atAll := delayAt(quorum.Quorum), delayAt(quorum.All); atAll != atQuorum+uint32(testTimeout/timing.Millisecond) {
 		t.Errorf("the delay is %d ms at QUORUM and %d ms at ALL", atQuorum, atAll)
 	}
 }
@@ -228,7 +229,7 @@ func TestCallsGoWindowByWindow(t *testing.T) {
 	}
 	most := strings.Repeat("finish 1, ", window-1)
 	h := newScriptedHost(t, most+"finish 1\n"+most+"finish 1 = large")
-	if got := resultOf(run(h, calls, (*Call).failure)); got != dynamo.ErrTooLarge.Error() {
+	if got := resultOf(run(h, calls, (*Call).failure)); got != request.ErrTooLarge.Error() {
 		t.Errorf("the result is %q", got)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/machine/sizing"
@@ -24,13 +24,13 @@ var (
 	// ErrNoAnswer reports that the other node cannot be reached or did not answer in time.
 	ErrNoAnswer = errors.New("cluster: no answer")
 	// ErrOverloaded reports that the other node is answering too many questions.
-	ErrOverloaded = dynamo.ErrOverloaded
+	ErrOverloaded = request.ErrOverloaded
 	// ErrClosed reports that the asking node is shutting down.
 	ErrClosed = errors.New("cluster: node is closed")
 )
 
 // Handler answers a question. It runs on a goroutine of its own and may block. The asking node gets an error as a
-// dynamo.RemoteError, except for object.ErrUnreachable.
+// request.RemoteError, except for object.ErrUnreachable.
 type Handler func(from object.NodeID, body []byte) (answer []byte, err error)
 
 // Handlers are the handlers of several questions.
@@ -187,7 +187,7 @@ func (e *Exchange) Reply(to object.NodeID, asked wire.Header, status wire.Status
 	return e.o.Send(to, m)
 }
 
-// Ask sends a question and waits for its answer, or until the other node goes down. It returns dynamo.ErrOverloaded if the other node
+// Ask sends a question and waits for its answer, or until the other node goes down. It returns request.ErrOverloaded if the other node
 // refuses to answer now.
 func (e *Exchange) Ask(to object.NodeID, q Question, body []byte, timeout time.Duration) ([]byte, error) {
 	answered := make(chan *wire.Answer, 1)
@@ -220,7 +220,7 @@ func (e *Exchange) bodyOf(from object.NodeID, m *wire.Answer) ([]byte, error) {
 	case m.Status == wire.StatusUnreachable:
 		return nil, object.ErrUnreachable
 	case m.Status != wire.StatusOK:
-		return nil, &dynamo.RemoteError{Text: string(m.Body)}
+		return nil, &request.RemoteError{Text: string(m.Body)}
 	}
 	return m.Body, nil
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/machine/sizing"
@@ -58,7 +58,7 @@ func TestUnknownQuestions(t *testing.T) { synctest.Test(t, testUnknownQuestions)
 
 func testUnknownQuestions(t *testing.T) {
 	e := loop(t.Context(), func(*wire.Ask) {})
-	var remote *dynamo.RemoteError
+	var remote *request.RemoteError
 	if _, err := e.Ask(1, Scrub, nil, Timeout); !errors.As(err, &remote) {
 		t.Errorf("plain: %v", err)
 	}
@@ -75,11 +75,11 @@ func TestSlowHandlers(t *testing.T) {
 		e, release := loop(ctx, func(*wire.Ask) {}), make(chan struct{})
 		e.Handle(Scan, func(object.NodeID, []byte) ([]byte, error) { <-release; return nil, nil })
 		for range sizing.Defaults(1).PeerQuestions {
-			if _, err := e.Ask(1, Scan, nil, Timeout); err == nil || errors.Is(err, dynamo.ErrOverloaded) {
+			if _, err := e.Ask(1, Scan, nil, Timeout); err == nil || errors.Is(err, request.ErrOverloaded) {
 				t.Fatalf("want a timeout, got %v", err)
 			}
 		}
-		if _, err := e.Ask(1, Scan, nil, Timeout); !errors.Is(err, dynamo.ErrOverloaded) {
+		if _, err := e.Ask(1, Scan, nil, Timeout); !errors.Is(err, request.ErrOverloaded) {
 			t.Errorf("one question too many: %v", err)
 		}
 		close(release)

@@ -2,6 +2,7 @@ package ask
 
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/repair"
 	"github.com/rondokv/rondo/cluster/wire"
 )
 
@@ -35,7 +36,7 @@ const (
 	// WaitEnd has the ID of the Wait that ends, and names the queues whose next waiter is to be woken. It gets no answer.
 	WaitEnd Question = 8
 	// Round (10) is asked and answered by the cores of a partition.
-	Round Question = dynamo.AskRound
+	Round Question = repair.AskRound
 	// Copies: 1 -> repairs left u32 | (flags u8)*, one for each partition | (node u64)*, the members that it cannot reach
 	Copies Question = 11
 	// Repair: (partition u16)* -> u32, how many of these partitions the node repairs

@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/ticker"
@@ -25,21 +26,21 @@ type Tracker struct {
 	Applies *Applies
 
 	self    atomic.Bool  // this node is busy
-	stalled atomic.Int64 // the dynamo.Time until which AnyStall is true
+	stalled atomic.Int64 // the timing.Time until which AnyStall is true
 
 	mu       sync.Mutex // taken with the mutexes of partitions held
 	steps    []*Step
-	nodes    map[object.NodeID]dynamo.Time // until when operations wait for a node; this node is among them
-	stalls   map[object.NodeID]dynamo.Time // until when a node counts as stalled
-	large    dynamo.Time                   // until when large work, and not only a write stall, makes this node busy
-	working  dynamo.Time                   // until when the latest Progress counts
-	notified dynamo.Time                   // when the other members were last notified
+	nodes    map[object.NodeID]timing.Time // until when operations wait for a node; this node is among them
+	stalls   map[object.NodeID]timing.Time // until when a node counts as stalled
+	large    timing.Time                   // until when large work, and not only a write stall, makes this node busy
+	working  timing.Time                   // until when the latest Progress counts
+	notified timing.Time                   // when the other members were last notified
 }
 
 // New returns a tracker that notifies the other members with send. stall returns the age of the store's write stall, or 0.
 // If stall is nil, Applies detects the stalls.
 func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool, stall func() time.Duration) *Tracker {
-	b := &Tracker{view: v, ticker: t, send: send, stall: stall, stalls: make(map[object.NodeID]dynamo.Time)}
+	b := &Tracker{view: v, ticker: t, send: send, stall: stall, stalls: make(map[object.NodeID]timing.Time)}
 	if stall == nil {
 		b.Applies = new(Applies)
 		b.stall = b.Applies.stall
@@ -50,26 +51,26 @@ func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) 
 // Step is a large step of this node. It is kept until it has ended and is due.
 type Step struct {
 	durable *atomic.Uint64 // the partition's latest durable batch
-	began   dynamo.Time
-	due     dynamo.Time // when it should have ended
+	began   timing.Time
+	due     timing.Time // when it should have ended
 	ended   bool        // the mutex was released
 	batch   uint64      // the partition's latest batch at that time
 
-	Commit dynamo.Time // how long its batches may take to become durable. The partition's mutex guards it
+	Commit timing.Time // how long its batches may take to become durable. The partition's mutex guards it
 }
 
 const (
 	// busyAfter is how long a large step must have taken until the node counts as busy.
-	busyAfter = 50 * dynamo.Millisecond
+	busyAfter = 50 * timing.Millisecond
 	// notifyEvery is how often a busy node notifies the other members.
-	notifyEvery = 100 * dynamo.Millisecond
+	notifyEvery = 100 * timing.Millisecond
 	// progressLasts is how long a call of Progress keeps the node busy.
 	progressLasts = 5 * notifyEvery
 	// A large step is due after dueBase, plus dueFactor times the time of the work that was counted.
-	dueBase   = 1000 * dynamo.Millisecond
+	dueBase   = 1000 * timing.Millisecond
 	dueFactor = 4
 	// longestStall is how long one write stall keeps the node busy. A flush that takes longer has probably met a disk that hangs.
-	longestStall = 10_000 * dynamo.Millisecond
+	longestStall = 10_000 * timing.Millisecond
 	// stallLasts is how long a stall counts after it was last seen or reported.
 	stallLasts = 2 * notifyEvery
 	// stallBody is the body of a notice during a write stall.
@@ -78,7 +79,7 @@ const (
 
 // Grow gives a step time for more work. If s is nil, the step becomes a large one. durable is the number of its
 // partition's latest durable batch.
-func (b *Tracker) Grow(s *Step, durable *atomic.Uint64, t dynamo.Time) *Step {
+func (b *Tracker) Grow(s *Step, durable *atomic.Uint64, t timing.Time) *Step {
 	now := b.view.Time()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -104,7 +105,7 @@ func (b *Tracker) End(s *Step, batch uint64) {
 
 // Progress makes this node busy for a moment. Long work that no rows measure, such as a script, calls it for as long as it goes on.
 // pause is how much longer than a moment the next call may take.
-func (b *Tracker) Progress(pause dynamo.Time) {
+func (b *Tracker) Progress(pause timing.Time) {
 	if b.view.Alone() {
 		return
 	}
@@ -117,11 +118,11 @@ func (b *Tracker) Progress(pause dynamo.Time) {
 }
 
 // counts reports whether the step makes its node busy.
-func (s *Step) counts(now dynamo.Time) bool { return now-s.began >= busyAfter && now < s.due }
+func (s *Step) counts(now timing.Time) bool { return now-s.began >= busyAfter && now < s.due }
 
 // Tick marks this node as busy while it has a large step or a write stall, and notifies the other members. Only the ticker calls it.
-func (b *Tracker) Tick(now dynamo.Time) {
-	stall := dynamo.Time(b.stall())
+func (b *Tracker) Tick(now timing.Time) {
+	stall := timing.Time(b.stall())
 	// The other nodes take over the work of a sick node, and must not wait for it.
 	awaited := stall >= busyAfter && stall < longestStall && !b.view.SicknessOf(b.view.ID).Impaired()
 	if awaited {
@@ -131,8 +132,8 @@ func (b *Tracker) Tick(now dynamo.Time) {
 	if !notify {
 		return
 	}
-	notice := &wire.Notice{Header: b.view.Header(0), What: dynamo.NoticeBusy}
-	notice.Budget = uint32(max(1, b.view.Timeout/dynamo.Millisecond))
+	notice := &wire.Notice{Header: b.view.Header(0), What: local.NoticeBusy}
+	notice.Budget = uint32(max(1, b.view.Timeout/timing.Millisecond))
 	if awaited {
 		notice.Body = []byte(stallBody)
 	}
@@ -142,7 +143,7 @@ func (b *Tracker) Tick(now dynamo.Time) {
 }
 
 // refresh reports whether it is time to notify the other members. awaited says that operations wait for the stall.
-func (b *Tracker) refresh(now, stall dynamo.Time, awaited bool) bool {
+func (b *Tracker) refresh(now, stall timing.Time, awaited bool) bool {
 	stalled := stall >= busyAfter
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -175,7 +176,7 @@ func (b *Tracker) refresh(now, stall dynamo.Time, awaited bool) bool {
 // Receive handles the notice of a busy peer.
 func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
 	now := b.view.Time()
-	until := now + dynamo.Time(m.Budget)*dynamo.Millisecond
+	until := now + timing.Time(m.Budget)*timing.Millisecond
 	if string(m.Body) == stallBody {
 		b.markStalled(from, now)
 	}
@@ -184,21 +185,21 @@ func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
 	b.markLocked(from, until)
 }
 
-func (b *Tracker) markStalled(id object.NodeID, now dynamo.Time) {
+func (b *Tracker) markStalled(id object.NodeID, now timing.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.stalls[id] = now + stallLasts
 	b.stalled.Store(int64(now + stallLasts))
 }
 
-func (b *Tracker) markLargeLocked(now dynamo.Time) {
+func (b *Tracker) markLargeLocked(now timing.Time) {
 	b.large = now + b.view.Timeout
 	b.markLocked(b.view.ID, b.large)
 }
 
-func (b *Tracker) markLocked(id object.NodeID, until dynamo.Time) {
+func (b *Tracker) markLocked(id object.NodeID, until timing.Time) {
 	if b.nodes == nil {
-		b.nodes = make(map[object.NodeID]dynamo.Time)
+		b.nodes = make(map[object.NodeID]timing.Time)
 	}
 	b.nodes[id] = max(b.nodes[id], until)
 	if id == b.view.ID {
@@ -210,7 +211,7 @@ func (b *Tracker) markLocked(id object.NodeID, until dynamo.Time) {
 func (b *Tracker) Self() bool { return b.self.Load() }
 
 // AnyStall reports whether a write stall makes any node busy. It takes no lock.
-func (b *Tracker) AnyStall() bool { return b.view.Time() < dynamo.Time(b.stalled.Load()) }
+func (b *Tracker) AnyStall() bool { return b.view.Time() < timing.Time(b.stalled.Load()) }
 
 // StallAt reports whether a write stall makes a replica of a slot busy.
 func (b *Tracker) StallAt(slot object.Slot) bool {
@@ -231,8 +232,8 @@ func (b *Tracker) Large() bool {
 	return now < b.large
 }
 
-// Until implements dynamo.Options.BusyUntil.
-func (b *Tracker) Until(id object.NodeID) dynamo.Time {
+// Until implements local.Options.BusyUntil.
+func (b *Tracker) Until(id object.NodeID) timing.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.nodes[id]
@@ -240,7 +241,7 @@ func (b *Tracker) Until(id object.NodeID) dynamo.Time {
 
 // AnyWithin reports whether any node is busy, or was busy less than d ago.
 func (b *Tracker) AnyWithin(d time.Duration) bool {
-	since := b.view.Time() - dynamo.Time(d)
+	since := b.view.Time() - timing.Time(d)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, until := range b.nodes {

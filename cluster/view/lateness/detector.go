@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/backoff"
@@ -15,20 +15,20 @@ import (
 
 const (
 	// leastLimit is the shortest silence that makes a peer overdue.
-	leastLimit = 24 * dynamo.Millisecond
+	leastLimit = 24 * timing.Millisecond
 	// longestUnprobed is the silence after which a peer is probed even if the other peers are as silent. Otherwise a question to all
 	// peers that needs no reply would look like a slow cluster, and keep the ticker running.
 	longestUnprobed = 2 * leastLimit
 	// tolerance is how many times the usual delay a silence may last.
 	tolerance = 3
 	// A peer stays late for firstHold. Each relapse within relapseWithin of the end doubles that, up to longestHold.
-	firstHold, longestHold, relapseWithin = 250 * dynamo.Millisecond, 8000 * dynamo.Millisecond, 2000 * dynamo.Millisecond
+	firstHold, longestHold, relapseWithin = 250 * timing.Millisecond, 8000 * timing.Millisecond, 2000 * timing.Millisecond
 	// delayedFor is how long Prompt stays false.
-	delayedFor = 10_000 * dynamo.Millisecond
+	delayedFor = 10_000 * timing.Millisecond
 	// The node's own lag is forgotten in lagLasts, and the silences of a peer in gapsLast. A jittery link is slow only now and then.
-	lagLasts, gapsLast = 1000 * dynamo.Millisecond, 10_000 * dynamo.Millisecond
+	lagLasts, gapsLast = 1000 * timing.Millisecond, 10_000 * timing.Millisecond
 	// idleAfter is how long after its last reply a peer's delays still say something about the network.
-	idleAfter = 1000 * dynamo.Millisecond
+	idleAfter = 1000 * timing.Millisecond
 )
 
 // Options connect a Detector to its node. No function may block.
@@ -40,7 +40,7 @@ type Options struct {
 	// Witnesses returns the peers that are up.
 	Witnesses func() []object.NodeID
 	// Distance returns the round trip to a peer without any load.
-	Distance func(object.NodeID) dynamo.Time
+	Distance func(object.NodeID) timing.Time
 	// Busy reports whether a peer has announced large work, which explains its silence.
 	Busy func(object.NodeID) bool
 	// OnOverdue is called when a peer has become overdue.
@@ -58,10 +58,10 @@ type Detector struct {
 
 	mu       sync.Mutex
 	all      []*peer
-	needed   dynamo.Time // when the latest tick asked for the next; 0: it did not
+	needed   timing.Time // when the latest tick asked for the next; 0: it did not
 	lag      peak        // of these ticks
-	promptAt dynamo.Time // when delayed ends
-	forgetAt dynamo.Time // when forgetLocked is due
+	promptAt timing.Time // when delayed ends
+	forgetAt timing.Time // when forgetLocked is due
 }
 
 type verdict struct {
@@ -77,13 +77,13 @@ type peer struct {
 
 	// Guarded by Detector.mu:
 	seen       uint64      // replies, at the latest tick
-	answeredAt dynamo.Time // the latest tick that has seen a reply
-	since      dynamo.Time // the start of the present silence; 0: it owes nothing
-	probedAt   dynamo.Time // 0: no probe is open
+	answeredAt timing.Time // the latest tick that has seen a reply
+	since      timing.Time // the start of the present silence; 0: it owes nothing
+	probedAt   timing.Time // 0: no probe is open
 	gaps       peak        // of the silences that have ended
 	overdue    bool
-	hold       dynamo.Time
-	lateUntil  dynamo.Time
+	hold       timing.Time
+	lateUntil  timing.Time
 }
 
 // New returns a detector that knows no peer.
@@ -175,17 +175,17 @@ func (d *Detector) Overdue(id object.NodeID) bool {
 	return late != nil && slices.Contains(*late, verdict{id, true})
 }
 
-// Prompt implements dynamo.Options.Forwards.
+// Prompt implements local.Options.Forwards.
 func (d *Detector) Prompt() bool { return !d.delayed.Load() && !d.expired.Load() }
 
-// Expired implements dynamo.Options.Forwards.
+// Expired implements local.Options.Forwards.
 func (d *Detector) Expired() { d.expired.Store(true) }
 
 // Verdicts returns how often a peer has become overdue.
 func (d *Detector) Verdicts() uint64 { return d.verdicts.Load() }
 
 // Tick judges the peers. It must be called several times a second, and after NeedTick.
-func (d *Detector) Tick(now dynamo.Time) {
+func (d *Detector) Tick(now timing.Time) {
 	for _, id := range d.judge(now) {
 		d.verdicts.Add(1)
 		d.o.OnOverdue(id)
@@ -193,7 +193,7 @@ func (d *Detector) Tick(now dynamo.Time) {
 }
 
 // judge returns the peers that have become overdue.
-func (d *Detector) judge(now dynamo.Time) (overdue []object.NodeID) {
+func (d *Detector) judge(now timing.Time) (overdue []object.NodeID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.needed != 0 {
@@ -234,7 +234,7 @@ func (d *Detector) judge(now dynamo.Time) (overdue []object.NodeID) {
 }
 
 // forgetLocked removes the peers that are not up and have no effect on any verdict, such as former members.
-func (d *Detector) forgetLocked(now dynamo.Time) {
+func (d *Detector) forgetLocked(now timing.Time) {
 	up, peers := d.o.Witnesses(), map[object.NodeID]*peer{}
 	d.all = slices.DeleteFunc(d.all, func(p *peer) bool {
 		idle := p.since == 0 && p.open.Load() == 0 && p.handling.Load() == 0 && now > max(p.answeredAt, p.lateUntil)+gapsLast
@@ -256,7 +256,7 @@ func (d *Detector) publish(late []verdict) {
 }
 
 // observe takes in what has happened on the link to a peer since the last tick.
-func (d *Detector) observe(p *peer, now dynamo.Time) {
+func (d *Detector) observe(p *peer, now timing.Time) {
 	if replies := p.replies.Load(); replies != p.seen {
 		if p.overdue {
 			p.overdue, p.lateUntil = false, now+p.hold
@@ -275,7 +275,7 @@ func (d *Detector) observe(p *peer, now dynamo.Time) {
 }
 
 // silence returns for how long a peer has owed a reply, beyond its distance.
-func (d *Detector) silence(p *peer, now dynamo.Time) dynamo.Time {
+func (d *Detector) silence(p *peer, now timing.Time) timing.Time {
 	if p.since == 0 {
 		return 0
 	}
@@ -283,7 +283,7 @@ func (d *Detector) silence(p *peer, now dynamo.Time) dynamo.Time {
 }
 
 // isOverdue probes a silent peer, since its requests may wait for locks, or need no reply.
-func (d *Detector) isOverdue(p *peer, now dynamo.Time) bool {
+func (d *Detector) isOverdue(p *peer, now timing.Time) bool {
 	if p.since == 0 || now-p.since < leastLimit/2 {
 		return false
 	}
@@ -299,8 +299,8 @@ func (d *Detector) isOverdue(p *peer, now dynamo.Time) bool {
 }
 
 // usualDelay returns this node's own lag, or the median delay of the other peers if that is more.
-func (d *Detector) usualDelay(suspect *peer, now dynamo.Time) dynamo.Time {
-	var delays []dynamo.Time
+func (d *Detector) usualDelay(suspect *peer, now timing.Time) timing.Time {
+	var delays []timing.Time
 	for _, p := range d.all {
 		if p != suspect && !p.overdue && (p.since != 0 || now-p.answeredAt < idleAfter) {
 			delays = append(delays, max(p.gaps.read(now), d.silence(p, now)))
@@ -313,7 +313,7 @@ func (d *Detector) usualDelay(suspect *peer, now dynamo.Time) dynamo.Time {
 	return max(d.lag.read(now), delays[(len(delays)-1)/2])
 }
 
-func (d *Detector) probe(p *peer, now dynamo.Time) {
+func (d *Detector) probe(p *peer, now timing.Time) {
 	if p.probedAt != 0 {
 		return
 	}
@@ -326,7 +326,7 @@ func (d *Detector) probe(p *peer, now dynamo.Time) {
 }
 
 // witnessed reports whether another peer has answered during a silence. If none has, it probes the nearest peer without an open probe.
-func (d *Detector) witnessed(suspect *peer, now dynamo.Time) bool {
+func (d *Detector) witnessed(suspect *peer, now timing.Time) bool {
 	if slices.ContainsFunc(d.all, func(p *peer) bool { return p.answeredAt > suspect.since }) {
 		return true
 	}
@@ -345,23 +345,23 @@ func (d *Detector) witnessed(suspect *peer, now dynamo.Time) bool {
 	return false
 }
 
-func (p *peer) strike(now dynamo.Time) {
+func (p *peer) strike(now timing.Time) {
 	if p.lateUntil == 0 || now > p.lateUntil+relapseWithin {
 		p.hold = 0
 	}
 	p.overdue = true
-	p.hold = backoff.Doubling[dynamo.Time]{First: firstHold, Longest: longestHold}.Next(p.hold)
+	p.hold = backoff.Doubling[timing.Time]{First: firstHold, Longest: longestHold}.Next(p.hold)
 }
 
 // peak is the longest of some recent delays. It rises at once and fades.
-type peak struct{ delay, at, lasts dynamo.Time }
+type peak struct{ delay, at, lasts timing.Time }
 
-func (p *peak) add(delay, now dynamo.Time) {
+func (p *peak) add(delay, now timing.Time) {
 	if delay >= p.read(now) {
 		p.delay, p.at = delay, now
 	}
 }
 
-func (p *peak) read(now dynamo.Time) dynamo.Time {
-	return dynamo.Time(float64(p.delay) * float64(max(p.lasts-(now-p.at), 0)) / float64(p.lasts))
+func (p *peak) read(now timing.Time) timing.Time {
+	return timing.Time(float64(p.delay) * float64(max(p.lasts-(now-p.at), 0)) / float64(p.lasts))
 }

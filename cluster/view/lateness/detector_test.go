@@ -6,25 +6,25 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 const (
-	ms   = dynamo.Millisecond
+	ms   = timing.Millisecond
 	tick = 4 * ms
 )
 
 // world is a node with the peers 1 and 2, which answer after a delay unless they are frozen.
 type world struct {
 	*Detector
-	now      dynamo.Time
-	delay    [3]dynamo.Time
-	distance [3]dynamo.Time
+	now      timing.Time
+	delay    [3]timing.Time
+	distance [3]timing.Time
 	frozen   [3]bool
 	busy     bool
-	due      [3][]dynamo.Time
+	due      [3][]timing.Time
 	probes   int
 	needs    int // calls of NeedTick
 }
@@ -35,7 +35,7 @@ func newWorld() *world {
 		NeedTick:  func() { w.needs++ },
 		Probe:     func(to object.NodeID) bool { w.probes++; w.owe(to); return true },
 		Witnesses: func() []object.NodeID { return []object.NodeID{1, 2} },
-		Distance:  func(id object.NodeID) dynamo.Time { return w.distance[id] },
+		Distance:  func(id object.NodeID) timing.Time { return w.distance[id] },
 		Busy:      func(object.NodeID) bool { return w.busy },
 		OnOverdue: func(object.NodeID) {},
 	})
@@ -49,7 +49,7 @@ func (w *world) owe(id object.NodeID) {
 func (w *world) request(to object.NodeID) { w.Sending(to, &wire.Read{Header: wire.Header{ID: 1}}) }
 
 // pass lets time pass, with a request to some peers in each tick.
-func (w *world) pass(d dynamo.Time, asked ...object.NodeID) {
+func (w *world) pass(d timing.Time, asked ...object.NodeID) {
 	for end := w.now + d; w.now < end; {
 		for _, id := range asked {
 			w.request(id)
@@ -100,7 +100,7 @@ func TestRelapsesKeepAPeerLate(t *testing.T) {
 func TestNoVerdictWithoutAFaultOfOnePeer(t *testing.T) {
 	for name, story := range map[string]func(*world){
 		"all peers are frozen":     func(w *world) { w.frozen = [3]bool{true, true, true}; w.pass(600*ms, 1) },
-		"all peers are slow":       func(w *world) { w.delay = [3]dynamo.Time{0, 150 * ms, 100 * ms}; w.pass(600*ms, 1, 2) },
+		"all peers are slow":       func(w *world) { w.delay = [3]timing.Time{0, 150 * ms, 100 * ms}; w.pass(600*ms, 1, 2) },
 		"the peer is far":          func(w *world) { w.distance[1] = 200 * ms; w.pass(600*ms, 1, 2) },
 		"the peer has large work":  func(w *world) { w.frozen[1], w.busy = true, true; w.pass(600*ms, 1, 2) },
 		"a request waits for keys": func(w *world) { w.request(1); w.pass(600*ms, 2) },

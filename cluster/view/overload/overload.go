@@ -4,7 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view"
@@ -47,7 +48,7 @@ func (g *Guard) QueuesFull(slot object.Slot, write bool, read, writeLevel quorum
 }
 
 // TooLong reports whether an operation must be refused because its bytes will not reach the nodes that it needs by its deadline.
-func (g *Guard) TooLong(r *dynamo.Request, now dynamo.Time) bool {
+func (g *Guard) TooLong(r *request.Request, now timing.Time) bool {
 	if !r.Write || r.Bytes < longOperation {
 		return false
 	}

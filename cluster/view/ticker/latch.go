@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 )
 
 // Latch lets one goroutine wait for several events until a deadline, and wakes it once. It can be used again.
@@ -15,7 +15,7 @@ type Latch struct {
 	left    atomic.Int32
 	wake    chan struct{} // capacity 1: left or ringsAt may have become 0
 	timer   *time.Timer
-	ringsAt atomic.Int64 // a dynamo.Time; 0: the timer is not set
+	ringsAt atomic.Int64 // a timing.Time; 0: the timer is not set
 }
 
 // NewLatch returns a latch that expects no event.
@@ -35,9 +35,9 @@ func (l *Latch) Arrive() {
 }
 
 // Wait reports whether all events have arrived before the deadline. now reads the clock of the deadline.
-func (l *Latch) Wait(deadline dynamo.Time, now func() dynamo.Time) bool {
+func (l *Latch) Wait(deadline timing.Time, now func() timing.Time) bool {
 	for l.left.Load() > 0 {
-		if at := dynamo.Time(l.ringsAt.Load()); at == 0 || at > deadline {
+		if at := timing.Time(l.ringsAt.Load()); at == 0 || at > deadline {
 			after := time.Duration(deadline - now())
 			if after <= 0 {
 				return false
@@ -49,7 +49,7 @@ func (l *Latch) Wait(deadline dynamo.Time, now func() dynamo.Time) bool {
 	return true
 }
 
-func (l *Latch) setTimer(at dynamo.Time, after time.Duration) {
+func (l *Latch) setTimer(at timing.Time, after time.Duration) {
 	l.ringsAt.Store(int64(at))
 	if l.timer != nil {
 		l.timer.Reset(after)

@@ -5,16 +5,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 )
 
 // Each wait ends with its last event or at its own deadline, whatever timer an earlier wait has left.
 func TestLatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		now := func() dynamo.Time { return dynamo.Time(time.Since(start)) }
+		now := func() timing.Time { return timing.Time(time.Since(start)) }
 		l := NewLatch()
-		for _, c := range []struct{ doneAt, deadline dynamo.Time }{{10, 100}, {900, 200}, {210, 800}, {900, 300}, {310, 400}, {500, 600}, {900, 500}} {
+		for _, c := range []struct{ doneAt, deadline timing.Time }{{10, 100}, {900, 200}, {210, 800}, {900, 300}, {310, 400}, {500, 600}, {900, 500}} {
 			l.Expect()
 			l.Arrive() // leaves a wake-up that must not end the wait
 			l.Expect()

@@ -4,19 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 )
 
 func TestStandstill(t *testing.T) {
-	second := 1000 * dynamo.Millisecond
+	second := 1000 * timing.Millisecond
 	for _, c := range []struct {
 		name      string
-		last, now dynamo.Time
+		last, now timing.Time
 		over      bool
 	}{
 		{"the ticker does not run", 0, 100 * second, false},
-		{"it has just run", 5 * second, 5*second + 4*dynamo.Millisecond, false},
-		{"the machine is busy", 5 * second, 5*second + 400*dynamo.Millisecond, false},
+		{"it has just run", 5 * second, 5*second + 4*timing.Millisecond, false},
+		{"the machine is busy", 5 * second, 5*second + 400*timing.Millisecond, false},
 		{"the process was stopped", 5 * second, 6 * second, true},
 	} {
 		var s Standstill
@@ -29,7 +29,7 @@ func TestStandstill(t *testing.T) {
 
 func TestStoodStillLastsForTheBacklog(t *testing.T) {
 	var s Standstill
-	const now = dynamo.Time(time.Hour)
+	const now = timing.Time(time.Hour)
 	ago := func(d time.Duration) int64 { return int64(now) - int64(d) }
 	if s.Recent(now) {
 		t.Error("a node that has never ticked has stood still")

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
@@ -27,22 +27,22 @@ type Ticker struct {
 	Standstill Standstill
 
 	view  *view.View
-	dueAt func(partition int) dynamo.Time
+	dueAt func(partition int) timing.Time
 	armed []atomic.Uint64 // a bit for each partition that may have a timer
-	// earliest has a dynamo.Time for each word of armed. None of its partitions is due before; 0: none is armed.
+	// earliest has a timing.Time for each word of armed. None of its partitions is due before; 0: none is armed.
 	earliest []atomic.Int64
 	// notBefore is the same for each partition. Most timers are far away, and dueAt would load a cold cache line for each of them.
 	notBefore []atomic.Int64
 
-	restsUntil atomic.Int64 // a dynamo.Time; 0: the next tick comes as early as it can. Written with mu held
+	restsUntil atomic.Int64 // a timing.Time; 0: the next tick comes as early as it can. Written with mu held
 
 	mu    sync.Mutex
 	timer *time.Timer
-	last  dynamo.Time // when the latest tick began
+	last  timing.Time // when the latest tick began
 }
 
 // New returns a ticker. dueAt returns when a partition needs its next tick, or 0 for never. It must not wait.
-func New(v *view.View, partitions int, dueAt func(partition int) dynamo.Time) *Ticker {
+func New(v *view.View, partitions int, dueAt func(partition int) timing.Time) *Ticker {
 	words := (partitions + 63) / 64
 	return &Ticker{
 		view: v, dueAt: dueAt, timer: time.NewTimer(MinInterval),
@@ -51,7 +51,7 @@ func New(v *view.View, partitions int, dueAt func(partition int) dynamo.Time) *T
 }
 
 // Arm must be called after the timer of a partition was changed.
-func (t *Ticker) Arm(partition int, at dynamo.Time) {
+func (t *Ticker) Arm(partition int, at timing.Time) {
 	if at == 0 {
 		return
 	}
@@ -64,7 +64,7 @@ func (t *Ticker) Arm(partition int, at dynamo.Time) {
 }
 
 // lower sets a time that is later than at, or 0, to at.
-func lower(limit *atomic.Int64, at dynamo.Time) {
+func lower(limit *atomic.Int64, at timing.Time) {
 	for {
 		old := limit.Load()
 		if old != 0 && old <= int64(at) || limit.CompareAndSwap(old, int64(at)) {
@@ -74,19 +74,19 @@ func lower(limit *atomic.Int64, at dynamo.Time) {
 }
 
 // Need asks for a tick at a time, or as soon after it as MinInterval allows.
-func (t *Ticker) Need(at dynamo.Time) {
+func (t *Ticker) Need(at timing.Time) {
 	if int64(at) < t.restsUntil.Load() {
 		t.shortenRest(at)
 	}
 }
 
-func (t *Ticker) shortenRest(at dynamo.Time) {
+func (t *Ticker) shortenRest(at timing.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if int64(at) >= t.restsUntil.Load() {
 		return
 	}
-	if earliest := t.last + dynamo.Time(MinInterval); at <= earliest {
+	if earliest := t.last + timing.Time(MinInterval); at <= earliest {
 		at = earliest
 		t.restsUntil.Store(0)
 	} else {
@@ -95,7 +95,7 @@ func (t *Ticker) shortenRest(at dynamo.Time) {
 	t.timer.Reset(time.Duration(at - t.view.Time()))
 }
 
-func (t *Ticker) beginRest(now dynamo.Time) {
+func (t *Ticker) beginRest(now timing.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.last = now
@@ -106,7 +106,7 @@ func (t *Ticker) beginRest(now dynamo.Time) {
 
 // Run calls tick until ctx ends, except while the node is standalone. tick must not wait for a partition or for the disk, because all
 // deadlines of the node depend on it. It must call EachDue.
-func (t *Ticker) Run(ctx context.Context, tick func(now dynamo.Time)) {
+func (t *Ticker) Run(ctx context.Context, tick func(now timing.Time)) {
 	defer t.timer.Stop()
 	for {
 		select {
@@ -129,9 +129,9 @@ func (t *Ticker) Run(ctx context.Context, tick func(now dynamo.Time)) {
 }
 
 // EachDue calls step with each partition whose timer is due, and schedules the next tick.
-func (t *Ticker) EachDue(now dynamo.Time, step func(partition int)) {
+func (t *Ticker) EachDue(now timing.Time, step func(partition int)) {
 	for i := range t.armed {
-		if at := dynamo.Time(t.earliest[i].Load()); at > now {
+		if at := timing.Time(t.earliest[i].Load()); at > now {
 			t.Need(at)
 			continue
 		}
@@ -139,7 +139,7 @@ func (t *Ticker) EachDue(now dynamo.Time, step func(partition int)) {
 		for word := t.armed[i].Load(); word != 0; word &= word - 1 {
 			bit := bits.TrailingZeros64(word)
 			partition := i*64 + bit
-			if at := dynamo.Time(t.notBefore[partition].Load()); at > now {
+			if at := timing.Time(t.notBefore[partition].Load()); at > now {
 				t.Arm(partition, at)
 				continue
 			}

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/view"
 )
 
@@ -26,7 +26,7 @@ func TestTickerRests(t *testing.T) {
 			tk := New(view.New(view.Options{}), 128, nil)
 			tk.beginRest(tk.view.Time())
 			for i, at := range c.needs {
-				tk.Arm(63+i, dynamo.Time(at))
+				tk.Arm(63+i, timing.Time(at))
 			}
 			<-tk.timer.C
 			if got := time.Duration(tk.view.Time()); got != c.want {
@@ -41,19 +41,19 @@ func TestTickerRests(t *testing.T) {
 func TestTickerVisitsOnlyTimers(t *testing.T) { synctest.Test(t, testTickerVisitsOnlyTimers) }
 
 func testTickerVisitsOnlyTimers(t *testing.T) {
-	var timers [128]dynamo.Time
+	var timers [128]timing.Time
 	read := false
-	tk := New(view.New(view.Options{}), len(timers), func(i int) dynamo.Time { read = true; return timers[i] })
-	at := 50 * dynamo.Millisecond
+	tk := New(view.New(view.Options{}), len(timers), func(i int) timing.Time { read = true; return timers[i] })
+	at := 50 * timing.Millisecond
 	tk.Arm(70, at)
 	for _, c := range []struct {
-		now, timer, until dynamo.Time
+		now, timer, until timing.Time
 		armed             uint64
-	}{{0, at, at, 1 << 6}, {at, 2 * at, 2 * at, 1 << 6}, {2 * at, 0, 2*at + dynamo.Time(maxInterval), 0}} {
+	}{{0, at, at, 1 << 6}, {at, 2 * at, 2 * at, 1 << 6}, {2 * at, 0, 2*at + timing.Time(maxInterval), 0}} {
 		timers[70] = c.timer
 		tk.beginRest(c.now)
 		tk.EachDue(c.now, func(i int) { t.Errorf("partition %d is due too early", i) })
-		if until, armed := dynamo.Time(tk.restsUntil.Load()), tk.armed[1].Load(); until != c.until || armed != c.armed {
+		if until, armed := timing.Time(tk.restsUntil.Load()), tk.armed[1].Load(); until != c.until || armed != c.armed {
 			t.Errorf("timer %d: rests until %d with the bits %b, want %d and %b", c.timer, until, armed, c.until, c.armed)
 		}
 		if read != (c.now >= at) {
@@ -63,9 +63,9 @@ func testTickerVisitsOnlyTimers(t *testing.T) {
 }
 
 func TestDistantTimerOfANeighbourIsNotRead(t *testing.T) {
-	timers := []dynamo.Time{10, 1000}
+	timers := []timing.Time{10, 1000}
 	var reads, steps [2]int
-	tk := New(view.New(view.Options{}), len(timers), func(i int) dynamo.Time { reads[i]++; return timers[i] })
+	tk := New(view.New(view.Options{}), len(timers), func(i int) timing.Time { reads[i]++; return timers[i] })
 	step := func(i int) { steps[i], timers[i] = steps[i]+1, 0 }
 	tk.Arm(0, timers[0])
 	tk.Arm(1, timers[1])

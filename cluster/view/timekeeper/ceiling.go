@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -50,8 +51,8 @@ func (r *Raiser) Wake() {
 	}
 }
 
-// Await waits until the clock can issue stamps. At the deadline it returns dynamo.ErrClockCeiling.
-func (r *Raiser) Await(until dynamo.Time) error {
+// Await waits until the clock can issue stamps. At the deadline it returns request.ErrClockCeiling.
+func (r *Raiser) Await(until timing.Time) error {
 	timer := time.NewTimer(time.Duration(until - r.view.Time()))
 	defer timer.Stop()
 	for {
@@ -66,7 +67,7 @@ func (r *Raiser) Await(until dynamo.Time) error {
 				return attempt.err
 			}
 		case <-timer.C:
-			return dynamo.ErrClockCeiling
+			return request.ErrClockCeiling
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -175,7 +176,7 @@ func TestStoreErrorsOfOtherNodes(t *testing.T) {
 type passingNode struct {
 	server.Node
 	t     testing.TB
-	parse func(object.Slot, []byte) (cluster.ForwardedOp, error)
+	parse func(object.Slot, []byte) (request.ForwardedOp, error)
 }
 
 func (n *passingNode) Start(c *cluster.Call) {
@@ -183,7 +184,7 @@ func (n *passingNode) Start(c *cluster.Call) {
 		n.Node.Start(c)
 		return
 	}
-	here := c.Op.(cluster.ForwardedOp)
+	here := c.Op.(request.ForwardedOp)
 	there, err := n.parse(c.Slot, here.AppendBody(nil))
 	if err != nil {
 		n.t.Errorf("parse: %v", err)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
@@ -17,7 +17,7 @@ import (
 
 func TestLevelsReachTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newStubServer(t, view(3, 3), func(o *server.Options) { o.Levels.Read = cluster.Level{Level: 1} })
+		r := newStubServer(t, view(3, 3), func(o *server.Options) { o.Levels.Read = quorum.Choice{Level: 1} })
 		c := r.DialForward()
 		steps := []struct{ reply, saw, words string }{
 			{"nil", "read ONE QUORUM", "GET k"},
@@ -148,12 +148,12 @@ func TestLevelFigures(t *testing.T) {
 	})
 }
 
-func levelOf(t testing.TB, name string) cluster.Level {
+func levelOf(t testing.TB, name string) quorum.Choice {
 	t.Helper()
 	if name == "" {
-		return cluster.Level{}
+		return quorum.Choice{}
 	}
-	l, err := cluster.ParseLevel([]byte(name))
+	l, err := quorum.Parse([]byte(name))
 	if err != nil {
 		t.Fatal(err)
 	}

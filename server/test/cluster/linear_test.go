@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/quorum"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -23,10 +24,10 @@ import (
 
 // linearRules are the server's half of isLinearOnly, and a prefix whose level needs more replicas than LINEAR.
 func linearRules(o *server.Options) {
-	both := func(l cluster.LevelName) consistency.Levels {
-		return consistency.Levels{Read: cluster.Level{Level: l}, Write: cluster.Level{Level: l}}
+	both := func(l quorum.Level) consistency.Levels {
+		return consistency.Levels{Read: quorum.Choice{Level: l}, Write: quorum.Choice{Level: l}}
 	}
-	o.Keyspaces = []server.KeyspaceRule{{Prefix: "linear:", Levels: both(cluster.LevelLinear)}, {Prefix: "all:", Levels: both(cluster.LevelAll)}}
+	o.Keyspaces = []server.KeyspaceRule{{Prefix: "linear:", Levels: both(quorum.Linear)}, {Prefix: "all:", Levels: both(quorum.All)}}
 }
 
 // onEachShape runs a test on a standalone node, and in a cluster at the primary of the slot of k, at another replica and at a node without it.

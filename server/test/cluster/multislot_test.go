@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/quorum"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -268,7 +270,7 @@ func TestMoveWaitsOverSlots(t *testing.T) {
 
 func TestLimitsOfTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.Transactions = server.TransactionLimits{Keys: 2, Bytes: 4096} }).Servers[0]
+		r := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.Transactions = span.Limits{Keys: 2, Bytes: 4096} }).Servers[0]
 		c, listener := r.DialForward(), r.DialForward()
 		const tooMany = "-ERR the transaction touches more than 2 keys, the limit of transaction-max-keys; nothing was written"
 		c.Want(tooMany, "MSETNX", "a", "1", "b", "2", "c", "3")
@@ -544,7 +546,7 @@ func TestContendersShareTransactions(t *testing.T) {
 func TestHotQueueBesideOtherTransactions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := servertest.NewBusyCluster(t, 3, 3, func(o *server.Options) { o.Settings.Transactions = server.TransactionLimits{Keys: 40} })
+		w := servertest.NewBusyCluster(t, 3, 3, func(o *server.Options) { o.Settings.Transactions = span.Limits{Keys: 40} })
 		var turn atomic.Int64
 		addHotJobs(t, w.Servers[:2], "QUORUM", func(c *servertest.Client, id string) {
 			switch turn.Add(1) % 16 {
@@ -637,7 +639,7 @@ func TestPipelineOfSpans(t *testing.T) {
 func TestSpanGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3, servertest.OnMultiSlot(func(c *cluster.Call) {
-			c.Multi.Partitions, c.Err = 2, &cluster.UnavailableError{Count: cluster.Count{Have: 2, Need: 2}}
+			c.Multi.Partitions, c.Err = 2, &quorum.UnavailableError{Count: quorum.Count{Have: 2, Need: 2}}
 		}))
 		w.Servers[0].DialForward().WantPrefix("-UNAVAILABLE the transaction's keys", "RENAME", "a", "b")
 	})
@@ -701,7 +703,7 @@ func TestScriptsFindKeysInFewRoundTrips(t *testing.T) {
 
 func TestGuessedRowsDoNotCountInLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.Transactions = server.TransactionLimits{Keys: 8, Bytes: 4096} }).Servers[0]
+		r := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.Transactions = span.Limits{Keys: 8, Bytes: 4096} }).Servers[0]
 		c := r.DialForward()
 		c.Want("OK", "SET", "k2", "1")
 		c.Want(":2", "EVAL", "local n = 0 repeat n = n + 1 until redis.call('get', 'k' .. n) return n", "0")

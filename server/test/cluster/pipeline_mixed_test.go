@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
@@ -231,7 +232,7 @@ type stalledNode struct{ *cluster.Node }
 func (n stalledNode) Finish(calls []*cluster.Call) {
 	for _, c := range calls {
 		if c.Multi != nil {
-			c.Err = &cluster.TimeoutError{}
+			c.Err = &request.TimeoutError{}
 			return
 		}
 	}

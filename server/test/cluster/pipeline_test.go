@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
@@ -200,7 +200,7 @@ func TestPipelineStopsAfterTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3, afterFinish(func(calls []*cluster.Call) {
 			if c := calls[0]; c.Write && string(c.Op.Reads().Keys[0].Name) == "late" {
-				c.Err = &cluster.TimeoutError{Progress: dynamo.Unknown}
+				c.Err = &request.TimeoutError{Progress: request.Unknown}
 			}
 		}))
 		c := w.Servers[0].DialForward()

@@ -8,7 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
@@ -25,10 +26,10 @@ func TestFailureReplies(t *testing.T) {
 		}{
 			{unavailable(1, 2, 3), "-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"},
 			{timedOut(1, 2), "-TIMEOUT unknown, acks 1 of 2", ""},
-			{&cluster.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1", ""},
-			{&cluster.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room", ""},
-			{&cluster.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room", ""},
-			{cluster.ErrTooLarge, "-ERR the rows are too large to be sent to the other replicas; nothing was stored", ""},
+			{&quorum.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1", ""},
+			{&request.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room", ""},
+			{&request.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room", ""},
+			{request.ErrTooLarge, "-ERR the rows are too large to be sent to the other replicas; nothing was stored", ""},
 		} {
 			if c.forward == "" {
 				c.forward = c.cluster

@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
@@ -23,7 +25,7 @@ type stubNode struct {
 	mu    sync.Mutex
 	errs  map[object.Slot]error
 	seen  []string // each is a kind and two levels
-	flush cluster.Level
+	flush quorum.Choice
 	multi error // of calls on several slots
 }
 
@@ -57,7 +59,7 @@ func (n *stubNode) Start(c *cluster.Call) {
 	}
 	// The node below is alone, so it can only satisfy a level of one replica.
 	wanted, wrote := c.ReadLevel, c.WriteLevel
-	c.ReadLevel, c.WriteLevel = cluster.Level{}, cluster.Level{}
+	c.ReadLevel, c.WriteLevel = quorum.Choice{}, quorum.Choice{}
 	n.Node.Start(c)
 	c.ReadLevel, c.WriteLevel = wanted, wrote
 }
@@ -72,7 +74,7 @@ func (n *stubNode) Finish(cs []*cluster.Call) {
 	n.Node.Finish(well)
 }
 
-func (n *stubNode) Flush(scope keyspace.Scope, db int, level cluster.Level) error {
+func (n *stubNode) Flush(scope keyspace.Scope, db int, level quorum.Choice) error {
 	n.flush = level
 	return n.Node.Flush(scope, db, level)
 }
@@ -117,11 +119,11 @@ func keyOf(p int) string {
 }
 
 func unavailable(have, need, of int) error {
-	return &cluster.UnavailableError{Count: cluster.Count{Have: have, Need: need, Of: of}}
+	return &quorum.UnavailableError{Count: quorum.Count{Have: have, Need: need, Of: of}}
 }
 
 func timedOut(have, need int) error {
-	return &cluster.TimeoutError{Acks: cluster.Count{Have: have, Need: need, Of: 3}}
+	return &request.TimeoutError{Acks: quorum.Count{Have: have, Need: need, Of: 3}}
 }
 
 // members returns n members, with node i at 10.0.0.i:7000+i. The named ones have failed.

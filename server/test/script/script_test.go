@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -437,8 +438,8 @@ type bareOp struct {
 
 func (b *bareOp) Reads() object.ReadSet { return b.op.Reads() }
 
-func (*bareOp) Needs() cluster.Needs     { return cluster.Needs{} }
-func (*bareOp) Outcome() cluster.Outcome { return cluster.Outcome{} }
+func (*bareOp) Needs() request.Needs     { return request.Needs{} }
+func (*bareOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (b *bareOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	b.reply = b.op.Eval(in, v, m)

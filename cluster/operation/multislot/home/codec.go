@@ -5,7 +5,7 @@ import (
 	"errors"
 	"math"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -30,7 +30,7 @@ func cutLimits(l *span.Limits, body []byte) ([]byte, error) {
 		}
 		return limit
 	}
-	*l = span.Limits{Keys: int(lower(int64(l.Keys))), Bytes: int(lower(int64(l.Bytes))), Time: dynamo.Time(lower(int64(l.Time)))}
+	*l = span.Limits{Keys: int(lower(int64(l.Keys))), Bytes: int(lower(int64(l.Bytes))), Time: timing.Time(lower(int64(l.Time)))}
 	return r.Rest(), r.Err()
 }
 

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/batch"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
@@ -17,14 +18,14 @@ import (
 // Coordinator runs the transactions of a node's clients, and the batches of the homes that it leads. It has no state of its own.
 type Coordinator struct {
 	Host    span.Host
-	Options *dynamo.Options // of the node's partitions
+	Options *local.Options // of the node's partitions
 
 	// Directory calls fn with the node's directory, under a mutex.
 	Directory func(fn func(*Directory))
 	// Transact sets the Options, Timeout and Detach of a transaction, and runs it.
 	Transact func(*span.Transaction) error
-	// Send runs a request with a dynamo.HomeOp for a client's operation, recovers it, and returns its final error. See Timeouts.
-	Send func(r *dynamo.Request, client dynamo.Op) error
+	// Send runs a request with a request.HomeOp for a client's operation, recovers it, and returns its final error. See Timeouts.
+	Send func(r *request.Request, client request.Op) error
 	// Parse makes the operation of a body that Needs.Forward has written.
 	Parse func(body []byte) (Op, error)
 	// Leads reports whether this node is the primary of a slot.
@@ -36,11 +37,11 @@ type Coordinator struct {
 // Op is an operation of a client of any node, on keys of any slots. The home calls neither its Needs.Stored nor its Needs.Effects, since
 // it may never learn of the commit. Effects outside the data must travel in the reply.
 type Op interface {
-	dynamo.ForwardedOp
+	request.ForwardedOp
 	SlotOf(object.KeyRef) object.Slot
 }
 
-// Timeouts is how many operation timeouts one try of a dynamo.HomeOp gets. It waits for one batch, and runs in the next.
+// Timeouts is how many operation timeouts one try of a request.HomeOp gets. It waits for one batch, and runs in the next.
 const Timeouts = 3
 
 // A transaction with more keys or more bytes of arguments has no home. It would gain little from a batch.
@@ -100,8 +101,8 @@ var errDeclined = errors.New("home: the home has not run the transaction")
 // runAt sends a transaction to its home.
 func (c *Coordinator) runAt(slot object.Slot, t *span.Transaction, keys []key) (Result, error) {
 	forward := t.Op.Needs().Forward
-	op := &dynamo.HomeOp{Body: forward.AppendBody(appendLimits(nil, t.Limits)), ReadOnly: !t.Write}
-	r := &dynamo.Request{Op: op, Slot: slot, Write: true, Atomic: true, ReadLevel: t.ReadLevel, WriteLevel: t.WriteLevel}
+	op := &request.HomeOp{Body: forward.AppendBody(appendLimits(nil, t.Limits)), ReadOnly: !t.Write}
+	r := &request.Request{Op: op, Slot: slot, Write: true, Atomic: true, ReadLevel: t.ReadLevel, WriteLevel: t.WriteLevel}
 	if l := t.WriteLevel; !t.Write || l.Sloppy || l.Level == 1 || l.Level == quorum.Any || l.Level == quorum.LocalOne {
 		r.WriteLevel = quorum.Choice{Level: quorum.Quorum} // as the primaries would raise it
 	}
@@ -113,8 +114,8 @@ func (c *Coordinator) runAt(slot object.Slot, t *span.Transaction, keys []key) (
 	if err == nil && len(op.Reply) == 0 || err != nil && (!t.Write || neverRuns(err)) {
 		return Result{}, errDeclined
 	}
-	if timeout, ok := errors.AsType[*dynamo.TimeoutError](err); ok {
-		err = &dynamo.TimeoutError{Acks: timeout.Acks, Progress: dynamo.Unknown}
+	if timeout, ok := errors.AsType[*request.TimeoutError](err); ok {
+		err = &request.TimeoutError{Acks: timeout.Acks, Progress: request.Unknown}
 	}
 	if err != nil {
 		return Result{}, err
@@ -126,7 +127,7 @@ func (c *Coordinator) runAt(slot object.Slot, t *span.Transaction, keys []key) (
 func (c *Coordinator) take(b []byte, t *span.Transaction, keys []key) (Result, error) {
 	m, rest, err := cutReply(b)
 	if err != nil {
-		return Result{}, errors.Join(&dynamo.TimeoutError{Progress: dynamo.Unknown}, err)
+		return Result{}, errors.Join(&request.TimeoutError{Progress: request.Unknown}, err)
 	}
 	t.Op.Needs().Forward.TakeReply(rest)
 	c.Directory(func(d *Directory) { d.unite(c.Host.Time(), keys, m.home) })
@@ -147,11 +148,11 @@ func (c *Coordinator) take(b []byte, t *span.Transaction, keys []key) (Result, e
 
 // neverRuns reports whether the error of a request proves that it has stored nothing, and never will.
 func neverRuns(err error) bool {
-	if timeout, ok := errors.AsType[*dynamo.TimeoutError](err); ok {
-		return timeout.Progress == dynamo.NotStarted
+	if timeout, ok := errors.AsType[*request.TimeoutError](err); ok {
+		return timeout.Progress == request.NotStarted
 	}
 	_, unavailable := errors.AsType[*quorum.UnavailableError](err)
-	return unavailable || errors.Is(err, dynamo.ErrNotForwardable) || errors.Is(err, dynamo.ErrOverloaded) || errors.Is(err, dynamo.ErrClockCeiling)
+	return unavailable || errors.Is(err, request.ErrNotForwardable) || errors.Is(err, request.ErrOverloaded) || errors.Is(err, request.ErrClockCeiling)
 }
 
 // ownSlotFrom returns a slot of the next partition that this node leads, or slot itself if there is none.
@@ -235,7 +236,7 @@ func (ch *chooser) lookUp(keys []key) {
 func (ch *chooser) end() { ch.c.Directory(func(d *Directory) { d.end(ch.keys) }) }
 
 // declared returns the different keys that an operation is known or likely to touch; false if they are too many.
-func (c *Coordinator) declared(op dynamo.Op, slotOf func(object.KeyRef) object.Slot) (keys []key, few bool) {
+func (c *Coordinator) declared(op request.Op, slotOf func(object.KeyRef) object.Slot) (keys []key, few bool) {
 	known := op.Reads().Keys
 	var likely []object.KeyRef
 	if g := op.Needs().Guess; g != nil {

@@ -1,7 +1,7 @@
 package home
 
 import (
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/batch"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -10,7 +10,7 @@ import (
 const (
 	// A key is hot after hotConflicts conflicts, each within coolAfter of the conflict before. One conflict may be chance.
 	hotConflicts = 2
-	coolAfter    = 1000 * dynamo.Millisecond
+	coolAfter    = 1000 * timing.Millisecond
 	// records is the size of a directory. A key whose record another key uses is not followed.
 	records = 1 << 14
 )
@@ -23,7 +23,7 @@ type Directory struct{ records []record }
 
 type record struct {
 	id        batch.Key
-	coolAt    dynamo.Time
+	coolAt    timing.Time
 	running   int32 // transactions of this node's clients
 	home      wire.Home
 	conflicts uint8
@@ -37,7 +37,7 @@ type key struct {
 }
 
 // recordOf returns the record of a key, or nil.
-func (d *Directory) recordOf(now dynamo.Time, k key) *record {
+func (d *Directory) recordOf(now timing.Time, k key) *record {
 	if d.records == nil {
 		d.records = make([]record, records)
 	}
@@ -55,13 +55,13 @@ func (d *Directory) place(k key) *record { return &d.records[(k.id>>8^k.id)%reco
 
 func (r *record) hot() bool { return r.conflicts >= hotConflicts }
 
-func (r *record) conflict(now dynamo.Time, rival wire.Home) {
+func (r *record) conflict(now timing.Time, rival wire.Home) {
 	r.conflicts, r.coolAt, r.home = min(r.conflicts+1, hotConflicts), now+coolAfter, r.home.Min(rival)
 }
 
 // begin counts a transaction as running, and returns its home; zero if no key is hot. It may be called again with further keys.
 // REQUIRES: the keys differ.
-func (d *Directory) begin(now dynamo.Time, keys []key) wire.Home {
+func (d *Directory) begin(now timing.Time, keys []key) wire.Home {
 	for i := range keys {
 		if keys[i].running {
 			continue
@@ -88,14 +88,14 @@ func (d *Directory) end(keys []key) {
 }
 
 // conflict notes that another transaction has wanted a key at the same time.
-func (d *Directory) conflict(now dynamo.Time, k key, rival wire.Home) {
+func (d *Directory) conflict(now timing.Time, k key, rival wire.Home) {
 	if r := d.recordOf(now, k); r != nil {
 		r.conflict(now, rival)
 	}
 }
 
 // unite gives the hot keys the lowest of their homes and of another home, and returns it.
-func (d *Directory) unite(now dynamo.Time, keys []key, home wire.Home) wire.Home {
+func (d *Directory) unite(now timing.Time, keys []key, home wire.Home) wire.Home {
 	for pass := 0; pass == 0 || pass == 1 && home != 0; pass++ {
 		for _, k := range keys {
 			if r := d.recordOf(now, k); r != nil && r.hot() {

@@ -2,7 +2,7 @@
 // take their locks from each other, so all nodes send them to the leader of one slot, their home. That leader runs them in batches.
 //
 //	client's node                          leader of the home
-//	Coordinator.Run ── dynamo.HomeOp ────> the lock queue forms a batch
+//	Coordinator.Run ── request.HomeOp ────> the lock queue forms a batch
 //	                                       Coordinator.Serve runs it with package span; the decision has the receipts
 //	                <── the reply, or a refusal: then the client's node runs the transaction itself
 //

@@ -4,8 +4,9 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/batch"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -22,7 +23,7 @@ func in(slots ...object.Slot) (keys []key) {
 
 func TestDirectory(t *testing.T) {
 	var d Directory
-	var now dynamo.Time
+	var now timing.Time
 	// together runs n transactions at once, and checks the home of the last.
 	together := func(n int, want wire.Home, slots ...object.Slot) {
 		t.Helper()
@@ -79,9 +80,9 @@ func TestLowestLimitsCount(t *testing.T) {
 
 func TestRunsHereOnlyIfTheHomeNeverWill(t *testing.T) {
 	for err, want := range map[error]bool{
-		&dynamo.TimeoutError{Progress: dynamo.NotStarted}: true, &quorum.UnavailableError{}: true, dynamo.ErrNotForwardable: true,
-		&dynamo.TimeoutError{Progress: dynamo.Forwarded}: false, &dynamo.TimeoutError{Progress: dynamo.Proposed}: false,
-		&dynamo.TimeoutError{Progress: dynamo.Unknown}: false, &dynamo.RemoteError{}: false,
+		&request.TimeoutError{Progress: request.NotStarted}: true, &quorum.UnavailableError{}: true, request.ErrNotForwardable: true,
+		&request.TimeoutError{Progress: request.Forwarded}: false, &request.TimeoutError{Progress: request.Proposed}: false,
+		&request.TimeoutError{Progress: request.Unknown}: false, &request.RemoteError{}: false,
 	} {
 		if neverRuns(err) != want {
 			t.Errorf("%#v: want %v", err, want)

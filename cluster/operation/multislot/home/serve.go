@@ -4,7 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -17,8 +19,8 @@ const maxKeys, maxBytes, maxReplyBytes = 4096, 8 << 20, 1 << 20
 type service struct {
 	*Coordinator
 	batch  *dynamo.HomeBatch
-	ops    []dynamo.Op // of the first members
-	keys   []key       // that they have declared or found
+	ops    []request.Op // of the first members
+	keys   []key        // that they have declared or found
 	slotOf func(object.KeyRef) object.Slot
 	limits span.Limits
 
@@ -31,7 +33,7 @@ type service struct {
 // Serve runs a batch, and returns the replies for dynamo.HomeBatch.End. It does not return errors: the clients' nodes run the members of
 // a batch that has stored nothing, so each member gets only its own error.
 func (c *Coordinator) Serve(b *dynamo.HomeBatch) [][]byte {
-	s := service{Coordinator: c, batch: b, limits: span.Limits{Keys: maxKeys, Bytes: maxBytes, Time: dynamo.MaxBusyWait}}
+	s := service{Coordinator: c, batch: b, limits: span.Limits{Keys: maxKeys, Bytes: maxBytes, Time: timing.MaxBusyWait}}
 	s.parse()
 	if len(s.ops) == 0 {
 		return [][]byte{nil}
@@ -58,7 +60,7 @@ func tooLarge(err error) bool {
 	if limit, ok := errors.AsType[*span.LimitError](err); ok {
 		return limit.Limit != span.LimitTime
 	}
-	return errors.Is(err, dynamo.ErrTooLarge)
+	return errors.Is(err, request.ErrTooLarge)
 }
 
 // parse reads the members up to the first that cannot be read. It leaves half of maxKeys for the keys that they find.
@@ -106,7 +108,7 @@ func (s *service) finds(refs []object.KeyRef) error {
 }
 
 // members returns the members that the latest evaluation has run.
-func (s *service) members() []dynamo.Op {
+func (s *service) members() []request.Op {
 	if o := s.t.Op.Outcome(); s.size > 1 && o.Batch {
 		return s.ops[:o.Members]
 	}
@@ -138,7 +140,7 @@ func (s *service) encode(u *span.Unfinished) ([][]byte, error) {
 		b := op.Needs().Forward.AppendReply(m.append(make([]byte, 0, replyRoom)))
 		replies, size = append(replies, b), size+len(b)
 		if size > maxReplyBytes {
-			return nil, dynamo.ErrTooLarge
+			return nil, request.ErrTooLarge
 		}
 	}
 	return replies, nil

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -44,9 +45,9 @@ type Options struct {
 	// Level must be below LINEAR. Fallbacks never count.
 	Level quorum.Level
 	// Timeout is that of an operation.
-	Timeout dynamo.Time
+	Timeout timing.Time
 	// Patience is how long a node may take before other replicas are asked; 0: 10 ms.
-	Patience dynamo.Time
+	Patience timing.Time
 	// Avoid is a node that is asked only if no other replica will do; 0: none.
 	Avoid object.NodeID
 	// HasRoom is that of object.Budget.
@@ -59,7 +60,7 @@ const (
 	// windowKeys limits the keys that are asked for at once. A slot with more keys is left to a full operation.
 	windowKeys = 256
 	// patience is the default of Options.Patience, and the time between later ticks.
-	patience = 10 * dynamo.Millisecond
+	patience = 10 * timing.Millisecond
 	// roundBits is how many bits of a request's ID count the rounds of a read. Each window has two rounds at most.
 	roundBits = 16
 )
@@ -109,19 +110,19 @@ type slot struct {
 type window struct {
 	from, to      int // in Read.slots
 	open          int
-	began, tickAt dynamo.Time
-	widened       bool      // all live replicas were asked
-	requests      []request // that are not answered
+	began, tickAt timing.Time
+	widened       bool       // all live replicas were asked
+	requests      []nodeRead // that are not answered
 }
 
-type request struct {
+type nodeRead struct {
 	to      object.NodeID
 	message *wire.MultiRead
 	slots   []int32 // for each slot of the message, its index in Read.slots
 }
 
 // Start begins a read. It may be Done at once.
-func Start(now dynamo.Time, host Host, o Options) *Read {
+func Start(now timing.Time, host Host, o Options) *Read {
 	r := &Read{host: host, opt: o, sent: host.Now(), budget: object.Budget{HasRoom: o.HasRoom}}
 	r.chooser = newChooser(host, &r.opt)
 	r.sortKeys()
@@ -153,10 +154,10 @@ func (r *Read) sortKeys() {
 func (r *Read) Done() bool { return r.window.open == 0 }
 
 // NextTick returns when a read that is not Done needs Tick.
-func (r *Read) NextTick() dynamo.Time { return r.window.tickAt }
+func (r *Read) NextTick() timing.Time { return r.window.tickAt }
 
 // advance begins the next window if the current window has ended.
-func (r *Read) advance(now dynamo.Time) {
+func (r *Read) advance(now timing.Time) {
 	for w := &r.window; w.open == 0; {
 		if w.widened && len(w.requests) > 0 && w.requests[0].to != r.opt.Self && w.requests[0].message.ID != r.lastID() {
 			r.Slow, r.opt.Avoid = w.requests[0].to, w.requests[0].to
@@ -237,9 +238,9 @@ func (r *Read) want(round int, to object.NodeID, i int, states bool) {
 		room := min(w.to-i, 1+(w.to-i)*r.opt.Ring.Replicas()/len(r.opt.Ring.Members()))
 		m := &wire.MultiRead{Guarded: r.opt.Level.ReadsMajority(len(r.chooser.list(s.number)), r.opt.Ring), Slots: make([]wire.SlotRead, 0, room)}
 		m.Header = wire.Header{
-			Epoch: uint64(r.opt.Ring.Epoch()), HLC: r.sent, ID: r.lastID(), Asker: r.opt.Inc, Budget: uint32(1 + r.opt.Timeout/2/dynamo.Millisecond),
+			Epoch: uint64(r.opt.Ring.Epoch()), HLC: r.sent, ID: r.lastID(), Asker: r.opt.Inc, Budget: uint32(1 + r.opt.Timeout/2/timing.Millisecond),
 		}
-		w.requests = append(w.requests, request{to: to, message: m, slots: make([]int32, 0, room)})
+		w.requests = append(w.requests, nodeRead{to: to, message: m, slots: make([]int32, 0, room)})
 	}
 	q := &w.requests[round]
 	q.slots = append(q.slots, int32(i))
@@ -251,7 +252,7 @@ func (r *Read) want(round int, to object.NodeID, i int, states bool) {
 }
 
 // Receive takes a peer's reply. Replies may be late or repeated.
-func (r *Read) Receive(now dynamo.Time, from object.NodeID, m *wire.MultiReadReply) {
+func (r *Read) Receive(now timing.Time, from object.NodeID, m *wire.MultiReadReply) {
 	if m.Asker != r.opt.Inc {
 		return
 	}
@@ -263,25 +264,25 @@ func (r *Read) Receive(now dynamo.Time, from object.NodeID, m *wire.MultiReadRep
 }
 
 // OwnDurable says that the rows are durable which Host.ReadOwn has read for the request with this ID.
-func (r *Read) OwnDurable(now dynamo.Time, id uint64) {
+func (r *Read) OwnDurable(now timing.Time, id uint64) {
 	if q, ok := r.window.take(r.opt.Self, id); ok {
 		r.count(q)
 		r.advance(now)
 	}
 }
 
-func (w *window) take(from object.NodeID, id uint64) (request, bool) {
+func (w *window) take(from object.NodeID, id uint64) (nodeRead, bool) {
 	for i, q := range w.requests {
 		if q.to == from && q.message.ID == id {
 			w.requests = slices.Delete(w.requests, i, i+1)
 			return q, true
 		}
 	}
-	return request{}, false
+	return nodeRead{}, false
 }
 
 // compare gives up the slots that a node has refused, or in which it differs from an earlier node.
-func (r *Read) compare(q request, replies []wire.SlotReply) {
+func (r *Read) compare(q nodeRead, replies []wire.SlotReply) {
 	for j, i := range q.slots {
 		switch s := &r.slots[i]; {
 		case s.verdict != open:
@@ -300,7 +301,7 @@ func (r *Read) compare(q request, replies []wire.SlotReply) {
 }
 
 // count counts a node toward the level, in the slots that compare has left open.
-func (r *Read) count(q request) {
+func (r *Read) count(q nodeRead) {
 	for _, i := range q.slots {
 		s := &r.slots[i]
 		s.same |= r.chooser.bit(s.number, q.to)
@@ -316,7 +317,7 @@ func (r *Read) decide(s *slot, v verdict) {
 }
 
 // Tick asks the other replicas if a node is late. It ends the read when a window has used half the timeout, or a node that it waits for is down.
-func (r *Read) Tick(now dynamo.Time) {
+func (r *Read) Tick(now timing.Time) {
 	w := &r.window
 	if r.Done() || now < w.tickAt {
 		return
@@ -324,7 +325,7 @@ func (r *Read) Tick(now dynamo.Time) {
 	end := w.began + r.opt.Timeout/2
 	w.tickAt = min(now+patience, end)
 	switch {
-	case now >= end || slices.ContainsFunc(w.requests, func(q request) bool { return !r.chooser.alive(q.to) }):
+	case now >= end || slices.ContainsFunc(w.requests, func(q nodeRead) bool { return !r.chooser.alive(q.to) }):
 		*w = window{}
 	case !w.widened && (now >= w.began+r.opt.Timeout/4 || r.awaitsSick() || r.host.Hedge(1)):
 		w.widened = true
@@ -336,7 +337,7 @@ func (r *Read) Tick(now dynamo.Time) {
 
 // awaitsSick reports whether a node that has turned sick has yet to answer. Later reads avoid that node, so a hedge needs no budget.
 func (r *Read) awaitsSick() bool {
-	return r.opt.Sick != nil && slices.ContainsFunc(r.window.requests, func(q request) bool { return r.opt.Sick(q.to) })
+	return r.opt.Sick != nil && slices.ContainsFunc(r.window.requests, func(q nodeRead) bool { return r.opt.Sick(q.to) })
 }
 
 // maxViewKeys limits the keys of one evaluation, since a decoded key takes several times the memory of its bytes.
@@ -350,7 +351,7 @@ type Evaluator struct {
 }
 
 // Eval evaluates an operation that reads Options.Keys, and no elements. It returns false if the operation must be split by slot.
-func (e *Evaluator) Eval(r *Read, op dynamo.Op) bool {
+func (e *Evaluator) Eval(r *Read, op request.Op) bool {
 	if len(r.keys) > maxViewKeys || slices.ContainsFunc(r.slots, func(s slot) bool { return s.verdict != agreed }) {
 		return false
 	}
@@ -359,7 +360,7 @@ func (e *Evaluator) Eval(r *Read, op dynamo.Op) bool {
 
 // EvalSlot evaluates an operation that reads those of Options.Keys that are in one slot, in their order. It returns false if the slot
 // needs a full operation.
-func (e *Evaluator) EvalSlot(r *Read, op dynamo.Op, number object.Slot) bool {
+func (e *Evaluator) EvalSlot(r *Read, op request.Op, number object.Slot) bool {
 	i, found := slices.BinarySearchFunc(r.slots, number, func(s slot, number object.Slot) int { return int(s.number) - int(number) })
 	if !found || r.slots[i].verdict != agreed {
 		return false
@@ -382,7 +383,7 @@ func (e *Evaluator) Each(r *Read, see func(key int, in *object.Input, v *object.
 }
 
 // eval runs op on the keys of some slots.
-func (e *Evaluator) eval(r *Read, op dynamo.Op, slots []slot, place func(key int32) int) bool {
+func (e *Evaluator) eval(r *Read, op request.Op, slots []slot, place func(key int32) int) bool {
 	ok := e.decode(r, slots, place)
 	defer clear(e.view.Keys)
 	if !ok {

@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -16,14 +18,14 @@ import (
 // rig is node 1 of a cluster in which each key has its name as its value.
 type rig struct {
 	Options
-	now          dynamo.Time
+	now          timing.Time
 	clock        object.HLC
 	expiry       int64
 	down, silent []object.NodeID
 	digests      map[object.Slot]uint64 // that peers report; the default is 1
 	notDurable   bool
 	noBudget     bool
-	sent         []dynamo.Envelope
+	sent         []local.Envelope
 }
 
 func newRig(t *testing.T, nodes, keys int) *rig {
@@ -36,7 +38,7 @@ func newRig(t *testing.T, nodes, keys int) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &rig{clock: object.HLCOf(1000), Options: Options{Self: 1, Ring: r, Number: 1, Level: quorum.Quorum, Timeout: 800 * dynamo.Millisecond}}
+	g := &rig{clock: object.HLCOf(1000), Options: Options{Self: 1, Ring: r, Number: 1, Level: quorum.Quorum, Timeout: 800 * timing.Millisecond}}
 	g.SlotOf = func(k object.KeyRef) object.Slot {
 		n, _ := strconv.Atoi(string(k.Name))
 		return object.Slot(n / 2 * 6007 % object.SlotCount)
@@ -52,7 +54,7 @@ func (g *rig) Alive(id object.NodeID) bool { return !slices.Contains(g.down, id)
 func (g *rig) Hedge(int) bool              { return !g.noBudget }
 
 func (g *rig) Send(to object.NodeID, m wire.Message) bool {
-	g.sent = append(g.sent, dynamo.Envelope{To: to, Message: m})
+	g.sent = append(g.sent, local.Envelope{To: to, Message: m})
 	return true
 }
 
@@ -101,8 +103,8 @@ type checkOp struct {
 
 func (o checkOp) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys} }
 
-func (checkOp) Needs() dynamo.Needs     { return dynamo.Needs{} }
-func (checkOp) Outcome() dynamo.Outcome { return dynamo.Outcome{} }
+func (checkOp) Needs() request.Needs     { return request.Needs{} }
+func (checkOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (o checkOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	if !slices.EqualFunc(o.keys, v.Keys, func(k object.KeyRef, s object.KeyState) bool { return string(k.Name) == string(s.Row.Value.Bytes) }) {
@@ -153,7 +155,7 @@ func TestRead(t *testing.T) {
 			g := newRig(t, c.nodes, c.keys)
 			c.set(g)
 			r := g.finish(Start(0, g, g.Options))
-			left, ms := g.left(t, r), int(g.now/dynamo.Millisecond)
+			left, ms := g.left(t, r), int(g.now/timing.Millisecond)
 			if c.requests >= 0 && len(g.sent) != c.requests || left != c.left || ms != c.ms || r.Slow != c.slow {
 				t.Errorf("%d requests, %d slots left, %d ms, node %d is slow", len(g.sent), left, ms, r.Slow)
 			}
