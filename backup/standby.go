@@ -104,7 +104,7 @@ func (s Standby) Switch() (_ bool, err error) {
 	if _, err := os.Stat(s.path(stageChosen)); err != nil {
 		return false, nil // engine.Open explains a directory that cannot be read
 	}
-	dir, err := pinned.Open(s.Dir)
+	dir, err := pinned.OpenDir(s.Dir)
 	if err != nil {
 		return false, err
 	}

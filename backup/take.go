@@ -293,10 +293,10 @@ func tableVersion(info fs.FileInfo) string {
 // readChecksums returns no checksums if the file is missing, damaged, or of another node.
 func readChecksums(dir string, node object.NodeID) *checksums {
 	c := new(checksums)
-	if _, err := statefile.Read(Where(dir, checksumsName), c); err != nil || c.Node != node {
+	if _, err := statefile.ReadJSON(Where(dir, checksumsName), c); err != nil || c.Node != node {
 		return &checksums{Node: node}
 	}
 	return c
 }
 
-func (c *checksums) write(dir string) error { return statefile.Write(Where(dir, checksumsName), c) }
+func (c *checksums) write(dir string) error { return statefile.WriteJSON(Where(dir, checksumsName), c) }

@@ -120,7 +120,7 @@ type rondoCluster struct {
 
 // startRondo starts a cluster whose nodes together use as much memory as a single node would.
 func startRondo(ctx context.Context, o ClusterOptions, name, path, dir string) (*system, error) {
-	args := append(memshare.Flags(dir, o.Nodes), o.RondoArgs...)
+	args := append(memshare.SharedMemoryFlags(dir, o.Nodes), o.RondoArgs...)
 	return rondoCluster{name: name, path: path, nodes: o.Nodes, args: args}.start(ctx, dir)
 }
 

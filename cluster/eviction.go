@@ -62,7 +62,7 @@ func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 	var wanted atomic.Int64
 	wanted.Store(bytes)
 	workers := (len(victims) + evict.WorkerKeys - 1) / evict.WorkerKeys
-	parallel.Run(workers, func(i int) { e.removeEvery(workers, victims[i:], &wanted) })
+	parallel.Parallel(workers, func(i int) { e.removeEvery(workers, victims[i:], &wanted) })
 }
 
 // removeEvery removes the victims whose index is a multiple of stride, while bytes are wanted.

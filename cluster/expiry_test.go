@@ -689,7 +689,7 @@ func TestWorkersShareTheWaitForAMajority(t *testing.T) {
 		})
 		time.Sleep(time.Second)
 		c.Down[1].Store(true)
-		parallel.Run(4, func(worker int) {
+		parallel.Parallel(4, func(worker int) {
 			time.Sleep(time.Duration(worker) * time.Second)
 			for second := worker; second < 8; second++ {
 				level := c.nodes[0].sweeper.Levels.OfSweep(object.RowKey{})

@@ -87,7 +87,7 @@ func (h *hintBytes) countAll(ctx context.Context, log *slog.Logger) {
 			var err error
 			if more, err = h.countSome(i); err != nil {
 				log.Error("hints not counted", "partition", i, "error", err)
-				_ = sleep.For(ctx, recountPause) // the loop ends with ctx
+				_ = sleep.Sleep(ctx, recountPause) // the loop ends with ctx
 			}
 		}
 	}

@@ -38,8 +38,8 @@ type Inbox struct {
 	view          *view.View
 	log           *slog.Logger
 	ticker        *ticker.Ticker
-	busy          *busy.Tracker
-	lateness      *lateness.Detector // may be nil
+	busy          *busy.Busy
+	lateness      *lateness.Lateness // may be nil
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
 	keepReceipt   func(*wire.Write)
@@ -337,7 +337,7 @@ func (in *Inbox) postpone(p *partition, from object.NodeID, m wire.Message, at *
 			return true
 		}
 		in.mu.Unlock()
-		time.Sleep(ticker.MinInterval)
+		time.Sleep(ticker.MinTickInterval)
 	}
 }
 
@@ -378,7 +378,7 @@ func (in *Inbox) takeNext(p *partition, now timing.Time) (postponed, bool) {
 // router finds the receiver of a peer's message.
 type router struct {
 	view     *view.View
-	overload *overload.Guard
+	overload *overload.OverloadGuard
 	parked   parked
 
 	// The receivers:
@@ -387,7 +387,7 @@ type router struct {
 	multiReads *multislot.Reader
 	courier    *multislot.Courier
 	asks       *ask.Exchange
-	busy       *busy.Tracker
+	busy       *busy.Busy
 	pubsub     *pubsub.Exchange
 	keeper     Keeper // nil: the ring never changes
 }

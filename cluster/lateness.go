@@ -15,7 +15,7 @@ func (n *Node) watchLateness(o *Options) {
 	if o.Distance == nil || o.Sickness == nil {
 		return
 	}
-	d := lateness.New(lateness.Options{
+	d := lateness.NewLateness(lateness.LatenessOptions{
 		NeedTick: func() { n.ticker.Need(0) },
 		// Only the detector looks at the answer, so the question has no id.
 		Probe:     func(to object.NodeID) bool { return n.asks.Send(to, 0, ask.Probe, nil, 0) },
@@ -38,7 +38,7 @@ func (n *Node) watchLateness(o *Options) {
 // watchedLinks tells a lateness.Detector which peers owe replies.
 type watchedLinks struct {
 	Links
-	detector *lateness.Detector
+	detector *lateness.Lateness
 }
 
 // Send implements Links.

@@ -58,8 +58,8 @@ type Node struct {
 	operations    operation.Node
 	partitions    partitionTable
 	ticker        *ticker.Ticker
-	overload      *overload.Guard
-	busy          *busy.Tracker
+	overload      *overload.OverloadGuard
+	busy          *busy.Busy
 	ceiling       *timekeeper.Raiser
 	commitWaiters commitWaiters
 	workspaces    workspacePool
@@ -68,7 +68,7 @@ type Node struct {
 	elements      *elementcache.Cache
 	long          *longReads
 	hedger        hedger
-	lateness      *lateness.Detector // may be nil
+	lateness      *lateness.Lateness // may be nil
 	receipts      receipts
 
 	// The parts that run operations on several slots:
@@ -110,8 +110,8 @@ type Node struct {
 	healer    healer
 	opener    opener
 	sickness  sicknessDriver
-	stats     recent.Value[Stats]
-	opCounts  recent.Value[[]uint64]
+	stats     recent.Recent[Stats]
+	opCounts  recent.Recent[[]uint64]
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -174,9 +174,9 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	v.Switch(o.Ring)
 	v.Clock = newClock(o, v)
 	n.view, n.clock = v, v.Clock
-	n.ticker = ticker.New(v, len(n.partitions), n.partitions.dueAt)
-	n.overload = overload.New(v, n.links)
-	n.busy = busy.New(v, n.ticker, n.links.Send, o.WriteStall)
+	n.ticker = ticker.NewTicker(v, len(n.partitions), n.partitions.dueAt)
+	n.overload = overload.NewOverloadGuard(v, n.links)
+	n.busy = busy.NewBusy(v, n.ticker, n.links.Send, o.WriteStall)
 	n.ceiling = timekeeper.NewRaiser(v, n.log)
 	n.operations = operation.Node{
 		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},

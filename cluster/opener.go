@@ -69,7 +69,7 @@ func (o *opener) openLocked(p *partition) error {
 // run returns when all partitions are open, or ctx ends.
 func (o *opener) run(ctx context.Context) {
 	for pause := reopenPause; len(o.closed) > 0; {
-		if sleep.For(ctx, pause) != nil {
+		if sleep.Sleep(ctx, pause) != nil {
 			return
 		}
 		began := time.Now()

@@ -90,7 +90,7 @@ type receipts struct {
 func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout timing.Time, sizes Sizes) receipts {
 	now := clock.Read()
 	return receipts{
-		self: self, clock: clock, asks: asks, trail: trail.New(now),
+		self: self, clock: clock, asks: asks, trail: trail.NewTrail(now),
 		log: receipt.NewSizedLog(now, time.Duration(recovery.ReceiptLife*timeout), int(sizes.ReceiptBytes)),
 	}
 }

@@ -80,7 +80,7 @@ func TestStartingNodeRunsNoForwardedWrite(t *testing.T) {
 	client := redis.NewClient(&redis.Options{Addr: first.Addr, MaxRetries: -1, ReadTimeout: time.Minute})
 	defer func() { _ = client.Close() }()
 	for err := client.Do(ctx, "AT", "ALL", "SET", "k", "v").Err(); err != nil; err = client.Do(ctx, "AT", "ALL", "SET", "k", "v").Err() {
-		if sleep.For(ctx, 10*time.Millisecond) != nil {
+		if sleep.Sleep(ctx, 10*time.Millisecond) != nil {
 			t.Fatal("the first node does not use the second:", err)
 		}
 	}

@@ -34,12 +34,12 @@ func WriteNote(s *Store, name, text string) error {
 
 // pinDir opens a data directory, and makes it if it is missing.
 func pinDir(dir string) (*pinned.Dir, error) {
-	home, err := pinned.Open(dir)
+	home, err := pinned.OpenDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		if err := layout.MakeDir(logfs.OS(), dir); err != nil {
 			return nil, err
 		}
-		home, err = pinned.Open(dir)
+		home, err = pinned.OpenDir(dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
@@ -61,7 +61,7 @@ func (s *Store) watchDir(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if err := detach.Do(ctx, nil, func() error { return logfs.CheckDir(s.home) }); errors.Is(err, ErrFatal) {
+		if err := detach.Detach(ctx, nil, func() error { return logfs.CheckDir(s.home) }); errors.Is(err, ErrFatal) {
 			_ = s.latch.Stop(err)
 			return
 		}

@@ -91,7 +91,7 @@ type diskGauge struct {
 	openedAt   time.Time
 	freeAtOpen int64
 
-	throttle throttle.Deletes
+	throttle throttle.DeleteThrottle
 	space    compaction.Space
 }
 

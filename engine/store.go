@@ -34,9 +34,9 @@ type Store struct {
 	dir     string
 	home    *pinned.Dir // dir, held open; nil if the caller has given Options.FS
 	db      *pebble.DB
-	tree    recent.Value[treeMetrics]
+	tree    recent.Recent[treeMetrics]
 	fs      *logfs.FS
-	filter  *logfilter.FS // between Pebble and fs
+	filter  *logfilter.LogFilter // between Pebble and fs
 	latch   *logfs.Latch
 	id      *identityFile
 	lock    io.Closer

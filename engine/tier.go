@@ -59,7 +59,7 @@ func (t *tiering) on() bool { return t.tier != nil }
 // tune adapts Pebble to tables that are slow to read.
 func (t *tiering) tune(o *pebble.Options) {
 	if t.on() {
-		o.BlockPropertyCollectors = append(o.BlockPropertyCollectors, blockkeys.NewCollector)
+		o.BlockPropertyCollectors = append(o.BlockPropertyCollectors, blockkeys.NewBlockCollector)
 		o.Experimental.ReadSamplingMultiplier = -1            // reads must cause no compactions
 		o.L0StopWritesThreshold = 4 * compaction.L0Stop       // compaction.Gate stops writes instead
 		o.Experimental.TombstoneDenseCompactionThreshold = -1 // the reclaimer decides when dead rows are worth a download
@@ -71,7 +71,7 @@ func (t *tiering) blockFilters(lo, hi []byte) []pebble.BlockPropertyFilter {
 	if !t.on() {
 		return nil
 	}
-	f := blockkeys.NewFilter(lo, hi)
+	f := blockkeys.NewBlockFilter(lo, hi)
 	if f == nil {
 		return nil
 	}

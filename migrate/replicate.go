@@ -138,7 +138,7 @@ func every(ctx context.Context, pause time.Duration, step func() (done bool, err
 		if done, err := step(); done || err != nil {
 			return err
 		}
-		if err := sleep.For(ctx, pause); err != nil {
+		if err := sleep.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}

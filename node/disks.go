@@ -31,7 +31,7 @@ type disks struct {
 	self   object.NodeID
 	gossip *gossip.Gossip // nil on a node that cannot have peers
 
-	peerDelay throttle.Delay // for another node's disk
+	peerDelay throttle.DeleteDelay // for another node's disk
 
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -159,7 +159,7 @@ func (w *shortageWatch) start(ctx context.Context) {
 	w.cancel = cancel
 	w.running.Go(func() {
 		w.check()
-		for sleep.For(ctx, time.Minute) == nil {
+		for sleep.Sleep(ctx, time.Minute) == nil {
 			w.check()
 		}
 	})

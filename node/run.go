@@ -41,7 +41,7 @@ func Run(ctx context.Context, cfg conf.Config, o Options, ready func(*Node)) err
 			restored = time.Now()
 		case errors.Is(err, member.ErrServes) && time.Since(restored) < switchPatience:
 			o.Log.Warn("a node has not switched to the restored data yet: starting again")
-			_ = sleep.For(ctx, switchRetry)
+			_ = sleep.Sleep(ctx, switchRetry)
 		default:
 			return err
 		}

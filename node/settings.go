@@ -29,9 +29,9 @@ type settings struct {
 
 	inForce atomic.Pointer[conf.Config] // replaced as a whole, never changed
 
-	changing  sync.Mutex  // held during a CONFIG SET of the node's own values, and during CONFIG REWRITE
-	rewrites  detach.Gate // a rewrite that hangs must not undo a later rewrite
-	rewritten []string    // what CONFIG REWRITE has written last. It writes these settings again after CONFIG UNSET
+	changing  sync.Mutex        // held during a CONFIG SET of the node's own values, and during CONFIG REWRITE
+	rewrites  detach.DetachGate // a rewrite that hangs must not undo a later rewrite
+	rewritten []string          // what CONFIG REWRITE has written last. It writes these settings again after CONFIG UNSET
 
 	mu       sync.Mutex // the catalog takes it, so it is never held during a change of the catalog
 	ownCfg   conf.Config

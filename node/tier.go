@@ -73,7 +73,7 @@ func tierOptions(ctx context.Context, cfg conf.Config, sizes sizing.Tier, env []
 		return nil, err
 	}
 	o := location.Options{S3: objectstore.TierOptionsOf(cfg, env), OpenFiles: sizes.Files, Prepare: last != cfg.TierLocation || cfg.TierTakeOver}
-	objects, err := detach.Get(ctx, nil, func() (*location.Location, error) { return location.Open(ctx, cfg.TierLocation, o) })
+	objects, err := detach.DetachValue(ctx, nil, func() (*location.Location, error) { return location.Open(ctx, cfg.TierLocation, o) })
 	if err != nil {
 		return nil, fmt.Errorf("tier.location %s: %w", cfg.TierLocation, err)
 	}

@@ -101,7 +101,7 @@ func (o Options) transport() (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-			c, err := dial.Within(ctx, addr, dialTimeout)
+			c, err := dial.DialWithin(ctx, addr, dialTimeout)
 			if err != nil {
 				return nil, err
 			}

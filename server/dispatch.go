@@ -218,7 +218,7 @@ const (
 	// throttlePoll is how often a delayed delete checks the disk.
 	throttlePoll = 20 * time.Millisecond
 	// throttlePolls limits the delay of one command, because writes from other nodes can renew it.
-	throttlePolls = int(throttle.Longest / throttlePoll)
+	throttlePolls = int(throttle.LongestDeleteDelay / throttlePoll)
 )
 
 // throttled reports whether a command must wait for disk space. A command that adds data does not wait, because it is refused.

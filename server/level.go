@@ -24,7 +24,7 @@ type KeyspaceRule struct {
 func (s *Server) SetLevels(defaults consistency.Levels, rules []KeyspaceRule) {
 	s.policy.Store(&executor.Policy{
 		Defaults: defaults.Or(defaultLevels()),
-		Rules:    prefix.NewTable(rules, func(r KeyspaceRule) (string, executor.Rule) { return r.Prefix, executor.Rule(r) }),
+		Rules:    prefix.NewPrefixTable(rules, func(r KeyspaceRule) (string, executor.Rule) { return r.Prefix, executor.Rule(r) }),
 	})
 }
 
@@ -75,7 +75,7 @@ func setOrder(x *executor.Executor, name []byte) resp.Value {
 }
 
 // rulesReply shows the rules, shortest prefixes first.
-func rulesReply(r prefix.Table[executor.Rule]) resp.Value {
+func rulesReply(r prefix.PrefixTable[executor.Rule]) resp.Value {
 	all := make([]resp.Value, 0, len(r))
 	for _, found := range slices.Backward(r) {
 		rule := found.Value

@@ -58,7 +58,7 @@ type Server struct {
 	replyBuffers sync.Pool
 	tiered       bool      // the node has a storage tier
 	upcoming     sync.Pool // of *cluster.Upcoming
-	totals       counter.Totals
+	totals       counter.Counters
 	levels       counter.Levels
 	executors    *executor.Shared
 	gate         *admission.Gate
@@ -164,7 +164,7 @@ func (s *Server) openGate() {
 
 // connectPushes makes the parts that send pushes, and registers them with the node.
 func (s *Server) connectPushes() {
-	s.pushes = push.NewDispatcher(cmp.Or(s.opt.Pushers, sizing.Defaults(cores.Limit()).Pushers), s.conns.Now)
+	s.pushes = push.NewDispatcher(cmp.Or(s.opt.Pushers, sizing.Defaults(cores.LimitCores()).Pushers), s.conns.Now)
 	s.hub = push.NewHub(s.node.PubSub())
 	s.events = s.opt.Events.notifier()
 	s.events.Attach(s.hub)

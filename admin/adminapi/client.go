@@ -218,7 +218,7 @@ func (c Client) URL() (url.URL, error) {
 // prepared returns a client that has looked up the node's name, so that a slow name server uses up no time limit.
 func (c Client) prepared(ctx context.Context) Client {
 	if u, err := c.URL(); err == nil && c.dialer == nil {
-		c.dialer = new(dial.Prepare(ctx, u.Host))
+		c.dialer = new(dial.NewDialer(ctx, u.Host))
 	}
 	return c
 }

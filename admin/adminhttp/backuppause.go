@@ -53,7 +53,7 @@ func (api *API) leadCompaction(ctx context.Context, automatic bool) {
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Compacting }) {
 			return
 		}
-		_ = sleep.For(ctx, compactPoll) // the loop ends with ctx
+		_ = sleep.Sleep(ctx, compactPoll) // the loop ends with ctx
 	}
 }
 

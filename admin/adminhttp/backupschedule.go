@@ -35,7 +35,7 @@ const (
 // stalled reports whether no range takes new writes. Neither function may block. REQUIRES: the node serves.
 func (api *API) RunSchedule(ctx context.Context, settings func() schedule.Settings, stalled func() bool) {
 	var s *scheduler
-	for sleep.For(ctx, scheduleTick) == nil {
+	for sleep.Sleep(ctx, scheduleTick) == nil {
 		problem, wanted := "", settings()
 		switch leads, allUp := api.leadsSchedule(); {
 		case !leads || wanted == schedule.Settings{}:
@@ -284,7 +284,7 @@ func followUpload(ctx context.Context, p adminapi.BackupStatus, poll func() (adm
 		} else if !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Silent }) || time.Since(heard) > followSilence {
 			return uploadFailure(&p)
 		}
-		if err = sleep.For(ctx, scheduleTick/2); err == nil {
+		if err = sleep.Sleep(ctx, scheduleTick/2); err == nil {
 			p, err = poll()
 		}
 	}

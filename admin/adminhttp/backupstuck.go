@@ -35,7 +35,7 @@ func (w *progressWatch) idle(line adminapi.NodeBackup) time.Duration {
 // cancelIfStuck watches this node's part of a backup until ctx ends. Each member does that itself, because the leader may die meanwhile.
 func (b *backups) cancelIfStuck(ctx context.Context, cancel context.CancelCauseFunc) {
 	var w progressWatch
-	for sleep.For(ctx, scheduleTick) == nil {
+	for sleep.Sleep(ctx, scheduleTick) == nil {
 		if line, _ := b.line(""); w.idle(line) >= stuckAfter {
 			cancel(errStuck)
 		}

@@ -153,7 +153,7 @@ func (api *API) awaitTurn(ctx context.Context, step string, patience time.Durati
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Busy }) {
 			return true
 		}
-		if sleep.For(ctx, compactPoll) != nil {
+		if sleep.Sleep(ctx, compactPoll) != nil {
 			return false
 		}
 	}

@@ -69,7 +69,7 @@ func (r *recorder) start(sample func() adminapi.NodeStats) {
 		for {
 			// The second keeps a timer that fires early by the wall clock from recording a step twice.
 			next := time.Now().Add(pointEvery + time.Second).Truncate(pointEvery)
-			if sleep.For(ctx, time.Until(next)) != nil {
+			if sleep.Sleep(ctx, time.Until(next)) != nil {
 				return
 			}
 			now := sample()

@@ -34,7 +34,7 @@ func (r *Restorer) choice(ctx context.Context, req adminapi.RestoreRequest) (sou
 		case asked.Sub(end) > growingLag || time.Since(began) > adminapi.LatestTimeout:
 			return s, newerWritesError(end, "See rondo status")
 		}
-		if err = sleep.For(ctx, latestPoll); err == nil {
+		if err = sleep.Sleep(ctx, latestPoll); err == nil {
 			s, err = r.find(ctx, req)
 		}
 	}

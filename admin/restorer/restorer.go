@@ -53,7 +53,7 @@ type Restorer struct {
 	o       Options
 	restart sync.Once
 
-	steps   longlock.Mutex // held during a step; guards the next three fields
+	steps   longlock.LongMutex // held during a step; guards the next three fields
 	cancel  context.CancelFunc
 	working sync.WaitGroup
 	closed  bool

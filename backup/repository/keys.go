@@ -47,7 +47,7 @@ func (k *keyring) decrypter(ctx context.Context, b Backup) (*encryption.PrivateK
 	}
 	problem := "backup.key-file is not set"
 	if k.file != "" {
-		err := detach.Do(ctx, nil, func() error {
+		err := detach.Detach(ctx, nil, func() error {
 			k.once.Do(func() { k.private, k.err = encryption.ReadKeyFile(k.file) })
 			return nil
 		})

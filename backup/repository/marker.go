@@ -41,7 +41,7 @@ func (r *Repository) mark(ctx context.Context, name func(writes int) string) (*m
 	}
 	ctx, m.stop = context.WithCancel(ctx)
 	m.done.Go(func() {
-		for sleep.For(ctx, beat) == nil {
+		for sleep.Sleep(ctx, beat) == nil {
 			_ = m.renew(ctx)
 		}
 	})
@@ -130,7 +130,7 @@ func (r *Repository) awaitPrunes(ctx context.Context) error {
 	waiting, err := r.prunes(ctx)
 	changed := time.Now()
 	for pause := 250 * time.Millisecond; err == nil && len(waiting) > 0; pause = min(pause*5/4, beat/3) {
-		if err := sleep.For(ctx, pause); err != nil {
+		if err := sleep.Sleep(ctx, pause); err != nil {
 			return err
 		}
 		asked := time.Now()

@@ -15,7 +15,7 @@ func Check(memory int64) error {
 	if err := load.Expect(memory >= 128<<20, "memory", megabytes(memory)+"mb", "at least 128mb in a cgroup"); err != nil {
 		return err
 	}
-	return cgroup.CheckMemory()
+	return cgroup.CheckMemoryCgroup()
 }
 
 // RondoLimit returns Rondo's memory.limit.

@@ -130,7 +130,7 @@ func (w *worker) run(callCtx, runCtx context.Context, sched *schedule) {
 
 // backOff keeps a server that is gone from costing a core of dialling.
 func (w *worker) backOff(ctx context.Context) {
-	_ = sleep.For(ctx, time.Duration(1+w.rng.IntN(10))*time.Millisecond)
+	_ = sleep.Sleep(ctx, time.Duration(1+w.rng.IntN(10))*time.Millisecond)
 }
 
 // mixer sends SETs and GETs.

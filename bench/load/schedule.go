@@ -70,7 +70,7 @@ func (s *schedule) dispatch(ctx context.Context, begin time.Time) {
 	for i := int64(0); s.total == 0 || i*s.pipeline < s.total; i++ {
 		at := begin.Add(time.Duration(i) * s.interval)
 		if d := time.Until(at); d > coarseSleep {
-			if sleep.For(ctx, d-coarseSleep) != nil {
+			if sleep.Sleep(ctx, d-coarseSleep) != nil {
 				return
 			}
 		}

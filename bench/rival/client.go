@@ -69,7 +69,7 @@ func retry(ctx context.Context, timeout time.Duration, r request) error {
 		if time.Since(began) > retryLimit {
 			return fmt.Errorf("no success in %s: %w", retryLimit, err)
 		}
-		if err := sleep.For(ctx, retryPause); err != nil {
+		if err := sleep.Sleep(ctx, retryPause); err != nil {
 			return err
 		}
 	}

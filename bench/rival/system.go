@@ -128,7 +128,7 @@ func (c *Cluster) Await(ctx context.Context, ready func(context.Context) error) 
 		if exit := c.failure(); exit != nil {
 			return exit
 		}
-		if sleep.For(ctx, 500*time.Millisecond) != nil {
+		if sleep.Sleep(ctx, 500*time.Millisecond) != nil {
 			return fmt.Errorf("wait for the servers: %w", err)
 		}
 	}

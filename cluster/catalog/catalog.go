@@ -49,7 +49,7 @@ type Catalog struct {
 	lock       lock
 	deletions  deletions
 
-	changing longlock.Mutex // held during a change, so that this node has one turn at a time
+	changing longlock.LongMutex // held during a change, so that this node has one turn at a time
 
 	storing  sync.Mutex // held from reading current until its successor is saved and applied
 	watchers []func(*Snapshot)

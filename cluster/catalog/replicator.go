@@ -38,8 +38,8 @@ type Replicator struct {
 	informed atomic.Bool
 	owners   atomic.Pointer[owners] // the last result of ownersIn
 
-	mu     longlock.Mutex // held during a round: callers wait for its result anyway
-	result outcome        // of the last round
+	mu     longlock.LongMutex // held during a round: callers wait for its result anyway
+	result outcome            // of the last round
 }
 
 // outcome is the result of a round.

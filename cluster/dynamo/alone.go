@@ -93,7 +93,7 @@ func (dp *dispatcher) needsLeader(r *request.Call) bool {
 // runHere evaluates an operation on this node's own rows, more than once if it has to read more. load reads the rows of
 // reads, from one partition or from the partitions of a Joint.
 func (dp *dispatcher) runHere(r *request.Call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
-	var tries progress.Guard
+	var tries progress.ProgressGuard
 	for {
 		r.Steps.ReadOnly, r.InEvaluation = !r.Write, true
 		var stamp object.Stamp

@@ -71,8 +71,8 @@ type Auditor struct {
 	log     *slog.Logger
 	wake    signal
 	counts  *countChecker
-	sums    recent.Value[Audit] // of the partitions
-	changed []atomic.Bool       // by partition: Changed was called since the last survey
+	sums    recent.Recent[Audit] // of the partitions
+	changed []atomic.Bool        // by partition: Changed was called since the last survey
 
 	// Used by run only:
 	tasks []*auditTask

@@ -46,7 +46,7 @@ func limitJournals(ctx context.Context, o *AuditOptions) {
 			r.o.Logger.Warn("journals have outgrown their partitions, and were dropped", "partitions", dropped,
 				"next", "start or remove the members that are down; an audit then repairs the replicas")
 		}
-		_ = sleep.For(ctx, max(journalRounds*time.Duration(r.interval.Load()), journalPatience))
+		_ = sleep.Sleep(ctx, max(journalRounds*time.Duration(r.interval.Load()), journalPatience))
 	}
 }
 

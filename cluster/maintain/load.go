@@ -98,7 +98,7 @@ func (j *loadJob) rest(ctx context.Context, err error) {
 		j.o.Load.Logger.Warn("cannot load a partition", "partition", j.partition, "error", err, "next", "check this node's disk and the old owners")
 	}
 	pauses := backoff.Doubling[time.Duration]{First: loadRetry, Longest: loadRetry << maxDoublings}
-	_ = sleep.For(ctx, pauses.Doubled(int(n)-1))
+	_ = sleep.Sleep(ctx, pauses.Doubled(int(n)-1))
 }
 
 func (j *loadJob) endAttempt() {

@@ -251,7 +251,7 @@ const spaceEvery = 3 * time.Second
 
 // watchSpace keeps epoch.View.Growth current for the plans that admit nodes, until ctx ends.
 func (m *Membership) watchSpace(ctx context.Context) {
-	for sleep.For(ctx, spaceEvery) == nil {
+	for sleep.Sleep(ctx, spaceEvery) == nil {
 		var growth map[ring.NodeID]float64
 		if c := m.View(); m.Core() != nil && m.mayAdmit(c) {
 			growth = m.askGrowth(c)

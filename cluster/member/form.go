@@ -39,7 +39,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		v := f.Look(at, sightings(view))
 		switch {
 		case v.Refused != nil:
-			_ = sleep.For(ctx, lingerFor)
+			_ = sleep.Sleep(ctx, lingerFor)
 			return c.repairable(v.Refused)
 		case v.Agree != nil:
 			if err := c.agree(v.Agree); err != nil {
@@ -63,7 +63,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		c.obstacles.Store(new(founderObstacles(&v, lost)))
 		tell(strings.Join(append([]string{"waiting for " + v.Waiting()}, v.Odd...), "; ")+lost, told != news)
 		told = news
-		_ = sleep.For(ctx, gather(view.Len()))
+		_ = sleep.Sleep(ctx, gather(view.Len()))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

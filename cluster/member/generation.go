@@ -54,7 +54,7 @@ func (g *generation) announced() uint64 {
 // run raises the generation until ctx ends.
 func (g *generation) run(ctx context.Context, links *peer.Links) {
 	var counted uint64
-	for pause := reportEvery; sleep.For(ctx, sleep.UntilTick(pause)) == nil; {
+	for pause := reportEvery; sleep.Sleep(ctx, sleep.UntilTick(pause)) == nil; {
 		var received uint64
 		for _, s := range links.Stats() {
 			received += s.Received

@@ -31,7 +31,7 @@ func lookup(ctx context.Context, c founding.Charter) []netip.AddrPort {
 			continue
 		}
 		lookups.Go(func() {
-			if ips, err := dial.Lookup(ctx, host); err == nil {
+			if ips, err := dial.LookupHost(ctx, host); err == nil {
 				out[i] = netip.AddrPortFrom(ips[0], uint16(n))
 			}
 		})

@@ -224,7 +224,7 @@ func (m *Membership) follow(ctx context.Context) {
 			return
 		case <-m.poke:
 			m.refresh()
-			_ = sleep.For(ctx, gather(len(*m.linked.Load())))
+			_ = sleep.Sleep(ctx, gather(len(*m.linked.Load())))
 		case <-t.C:
 			for _, s := range m.links.Load().Stats() {
 				if s.Up || s.Failures > failures[s.ID] {

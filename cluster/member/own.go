@@ -35,7 +35,7 @@ func (c *State) resolveOwn(ctx context.Context, addr, last string, at Here) (str
 		ctx, cancel = context.WithTimeout(ctx, ownLookupFor)
 		defer cancel()
 	}
-	ips, err := dial.Lookup(ctx, host)
+	ips, err := dial.LookupHost(ctx, host)
 	switch {
 	case err == nil:
 		return net.JoinHostPort(ips[0].String(), port), nil

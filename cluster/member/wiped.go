@@ -59,7 +59,7 @@ func (w *wipeCheck) start(ctx context.Context, d *ring.Document) error {
 	}
 	switch {
 	case err == nil && stored == nil:
-		_ = sleep.For(ctx, w.wait)
+		_ = sleep.Sleep(ctx, w.wait)
 		return w.check(d)
 	case w.accepted:
 		return w.store.SaveState(wipedState, nil)
@@ -91,7 +91,7 @@ func (w *wipeCheck) refusal(report gossip.Missing) error {
 
 // watchMissing reports the members without a link to their addresses, and stops this node if such a report is about its own address.
 func (m *Membership) watchMissing(ctx context.Context) {
-	for sleep.For(ctx, sleep.UntilTick(missingEvery)) == nil {
+	for sleep.Sleep(ctx, sleep.UntilTick(missingEvery)) == nil {
 		c := m.view.Load()
 		if c == nil {
 			continue

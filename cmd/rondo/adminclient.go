@@ -103,7 +103,7 @@ func (o *adminFlags) printProgress(body []byte, line string) error {
 const watchEvery = 500 * time.Millisecond
 
 // pause waits until the next query of a watch is due.
-func pause(ctx context.Context) error { return sleep.For(ctx, watchEvery) }
+func pause(ctx context.Context) error { return sleep.Sleep(ctx, watchEvery) }
 
 // aligned aligns the columns of a table whose cells are separated by tabs.
 func aligned(table string) string {

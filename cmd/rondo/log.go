@@ -17,11 +17,11 @@ import (
 	"github.com/rondokv/rondo/internal/stdx/logqueue"
 )
 
-// logging is the destination of a node's log lines. Its level may change while the node runs.
-type logging struct {
+// nodeLog is the destination of a node's log lines. Its level may change while the node runs.
+type nodeLog struct {
 	*slog.Logger
 	level *slog.LevelVar
-	limit *loglimit.Handler
+	limit *loglimit.Limiter
 	file  *logFile        // nil: the log goes to a stream that this package does not close
 	queue *logqueue.Queue // in front of file
 }
@@ -31,7 +31,7 @@ const logFilePatience = 5 * time.Second
 
 // queued returns a writer that never blocks. It reports dropped lines in the format of the log.
 func queued(out io.Writer, cfg conf.Config) *logqueue.Queue {
-	return logqueue.New(out, func(dropped int) []byte {
+	return logqueue.NewQueue(out, func(dropped int) []byte {
 		var line bytes.Buffer
 		slog.New(newLogHandler(&line, cfg, nil)).Warn("lines were dropped, because the reader of the log or its disk was too slow", "dropped", dropped)
 		return line.Bytes()
@@ -46,8 +46,8 @@ func newLogHandler(out io.Writer, cfg conf.Config, options *slog.HandlerOptions)
 }
 
 // openLog returns the log of a node. REQUIRES: stderr does not block.
-func openLog(cfg conf.Config, stderr io.Writer) (*logging, error) {
-	l := &logging{level: new(slog.LevelVar)}
+func openLog(cfg conf.Config, stderr io.Writer) (*nodeLog, error) {
+	l := &nodeLog{level: new(slog.LevelVar)}
 	l.level.Set(cfg.LogLevel)
 	out := stderr
 	if cfg.LogFile != "" {
@@ -58,13 +58,13 @@ func openLog(cfg conf.Config, stderr io.Writer) (*logging, error) {
 		l.queue = queued(l.file, cfg)
 		out = l.queue
 	}
-	l.limit = loglimit.New(newLogHandler(out, cfg, &slog.HandlerOptions{Level: l.level}))
+	l.limit = loglimit.NewLimiter(newLogHandler(out, cfg, &slog.HandlerOptions{Level: l.level}))
 	l.Logger = slog.New(l.limit)
 	return l, nil
 }
 
 // hangup handles SIGHUP: logrotate has renamed the file, and expects a new one.
-func (l *logging) hangup() {
+func (l *nodeLog) hangup() {
 	if l.file == nil {
 		l.Info("SIGHUP: there is no log.file to reopen")
 		return
@@ -76,7 +76,7 @@ func (l *logging) hangup() {
 	l.Info("SIGHUP: log.file is reopened")
 }
 
-func (l *logging) Close() error {
+func (l *nodeLog) Close() error {
 	l.limit.Close()
 	if l.file == nil {
 		return nil
@@ -105,7 +105,7 @@ func (l *logFile) Write(p []byte) (int, error) {
 // reopen opens the file by its name, creating it if needed, and closes the previous one. After an error the previous file stays
 // in use.
 func (l *logFile) reopen() error {
-	next, err := detach.Within(logFilePatience, nil, func() (*os.File, error) {
+	next, err := detach.DetachWithin(logFilePatience, nil, func() (*os.File, error) {
 		return os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 	})
 	if err != nil {
@@ -120,7 +120,7 @@ func (l *logFile) reopen() error {
 func (l *logFile) close(f *os.File) error {
 	ctx, cancel := context.WithTimeout(context.Background(), logFilePatience)
 	defer cancel()
-	if err := detach.Do(ctx, nil, f.Close); err != nil {
+	if err := detach.Detach(ctx, nil, f.Close); err != nil {
 		return fmt.Errorf("log.file: %w", err)
 	}
 	return nil

@@ -91,7 +91,7 @@ func (t *top) run(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	for ; ; wait = t.interval {
-		_ = sleep.For(ctx, wait)
+		_ = sleep.Sleep(ctx, wait)
 		s, err := t.sample(ctx)
 		switch {
 		case err != nil && t.once:

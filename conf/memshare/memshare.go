@@ -2,8 +2,8 @@ package memshare
 
 import "github.com/rondokv/rondo/conf"
 
-// Flags returns flags of rondo server with which so many nodes together use as much memory as a single node with its data in dir.
-func Flags(dir string, nodes int) []string {
+// SharedMemoryFlags returns flags of rondo server with which so many nodes together use as much memory as a single node with its data in dir.
+func SharedMemoryFlags(dir string, nodes int) []string {
 	single := conf.Default()
 	if resolved, err := single.Resolve(conf.Probe(dir)); err == nil {
 		single = resolved

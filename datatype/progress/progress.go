@@ -20,9 +20,9 @@ const (
 	maxAsked = 1 << 20
 )
 
-// Guard watches the tries of one command. A correct command runs again only to read something new, so it never reaches maxRepeats,
+// ProgressGuard watches the tries of one command. A correct command runs again only to read something new, so it never reaches maxRepeats,
 // however many tries it needs. Memory limits how long a read set can get. The zero Guard is ready.
-type Guard struct {
+type ProgressGuard struct {
 	tries   int
 	longest int             // the most keys and elements of any read set
 	asked   map[uint64]bool // hashes of the read sets that were no longer than an earlier read set
@@ -30,7 +30,7 @@ type Guard struct {
 }
 
 // Stuck is called with the read set of each further try. It reports whether the command goes in a circle.
-func (p *Guard) Stuck(reads *object.ReadSet) bool {
+func (p *ProgressGuard) Stuck(reads *object.ReadSet) bool {
 	p.tries++
 	if n := len(reads.Keys) + len(reads.Elements); p.tries <= freeTries || n > p.longest {
 		p.longest, p.repeats = max(p.longest, n), 0

@@ -134,7 +134,7 @@ func (c *Cluster) start(t testing.TB, members ...*member) {
 		t.Fatalf("rondotest: start a node: %v", err)
 	}
 	for !c.connected() {
-		if sleep.For(ctx, 5*time.Millisecond) != nil {
+		if sleep.Sleep(ctx, 5*time.Millisecond) != nil {
 			t.Fatalf("rondotest: the nodes do not reach each other after %v", startWithin)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Name is the name of the property. Tables store it, so other bytes need another name.
-const Name = "rondo.BlockKeys1"
+// BlockProperty is the name of the property. Tables store it, so other bytes need another name.
+const BlockProperty = "rondo.BlockKeys1"
 
 // subBytes is enough for the id of a stream entry, and for the position of a pushed list element.
 const subBytes = 24
@@ -21,13 +21,13 @@ const subBytes = 24
 // shorten keeps the order of subs, but may make them equal.
 func shorten(sub []byte) []byte { return sub[:min(len(sub), subBytes)] }
 
-// run stands for consecutive elements of one key and one kind.
-type run struct {
+// keyRun stands for consecutive elements of one key and one kind.
+type keyRun struct {
 	hash        uint32
 	first, last []byte // shortened
 }
 
-func (r *run) append(dst []byte) []byte {
+func (r *keyRun) append(dst []byte) []byte {
 	dst = appendSub(binary.BigEndian.AppendUint32(dst, r.hash), r.first)
 	if bytes.Equal(r.first, r.last) {
 		return appendSub(dst, nil)
@@ -38,7 +38,7 @@ func (r *run) append(dst []byte) []byte {
 func appendSub(dst, sub []byte) []byte { return append(append(dst, byte(len(sub))), sub...) }
 
 // cutRun decodes the first run of b.
-func cutRun(b []byte) (r run, rest []byte, ok bool) {
+func cutRun(b []byte) (r keyRun, rest []byte, ok bool) {
 	if len(b) < 4 {
 		return r, nil, false
 	}
@@ -63,17 +63,17 @@ func cutCounted(b []byte, itemBytes int) (items, rest []byte, ok bool) {
 	return b[start:end], b[end:], true
 }
 
-// NewCollector returns the writer of the property for one table.
-func NewCollector() sstable.BlockPropertyCollector { return new(collector) }
+// NewBlockCollector returns the writer of the property for one table.
+func NewBlockCollector() sstable.BlockPropertyCollector { return new(collector) }
 
 // collector holds the property of the current block.
 type collector struct {
 	keyRows, runs []byte // encoded
-	open          run
+	open          keyRun
 	prefix        []byte // the key row and the kind of the open run; empty if no run is open
 }
 
-func (*collector) Name() string { return Name }
+func (*collector) Name() string { return BlockProperty }
 
 // AddPointKey treats a deletion like a row. Skipping a deletion would bring an older row back.
 func (c *collector) AddPointKey(stored sstable.InternalKey, _ []byte) error {
@@ -123,34 +123,34 @@ func (*collector) AddCollectedWithSuffixReplacement(_, _, _ []byte) error {
 	return errors.ErrUnsupported
 }
 
-// Filter selects the blocks that may have rows in a range of one key. An iterator with a Filter must have that range as its bounds.
-type Filter struct {
+// BlockFilter selects the blocks that may have rows in a range of one key. An iterator with a Filter must have that range as its bounds.
+type BlockFilter struct {
 	hash     uint64 // of the key row
 	from, to []byte // subs; from is shortened, and empty if the range has the key row
 }
 
-// NewFilter returns the Filter of [lo, hi), or nil if the range is not within one key. It keeps neither argument.
-func NewFilter(lo, hi []byte) *Filter {
+// NewBlockFilter returns the Filter of [lo, hi), or nil if the range is not within one key. It keeps neither argument.
+func NewBlockFilter(lo, hi []byte) *BlockFilter {
 	n := object.KeyRowLen(hi)
 	if n == 0 || !bytes.HasPrefix(lo, hi[:n]) {
 		return nil
 	}
 	from := shorten(lo[n:])
 	subs := slices.Concat(from, hi[n:])
-	return &Filter{hash: xxhash.Sum64(hi[:n]), from: subs[:len(from)], to: subs[len(from):]}
+	return &BlockFilter{hash: xxhash.Sum64(hi[:n]), from: subs[:len(from)], to: subs[len(from):]}
 }
 
 // Name implements pebble.BlockPropertyFilter.
-func (*Filter) Name() string { return Name }
+func (*BlockFilter) Name() string { return BlockProperty }
 
 // Intersects implements pebble.BlockPropertyFilter.
-func (f *Filter) Intersects(property []byte) (bool, error) { return f.matches(property), nil }
+func (f *BlockFilter) Intersects(property []byte) (bool, error) { return f.matches(property), nil }
 
 // SyntheticSuffixIntersects implements pebble.BlockPropertyFilter.
-func (*Filter) SyntheticSuffixIntersects(_, _ []byte) (bool, error) { return true, nil }
+func (*BlockFilter) SyntheticSuffixIntersects(_, _ []byte) (bool, error) { return true, nil }
 
 // matches accepts a property that it cannot decode.
-func (f *Filter) matches(property []byte) bool {
+func (f *BlockFilter) matches(property []byte) bool {
 	keyRows, runs, ok := cutCounted(property, 2)
 	for ; len(f.from) == 0 && len(keyRows) > 0; keyRows = keyRows[2:] {
 		if binary.BigEndian.Uint16(keyRows) == uint16(f.hash) {
@@ -158,7 +158,7 @@ func (f *Filter) matches(property []byte) bool {
 		}
 	}
 	for len(runs) > 0 {
-		var r run
+		var r keyRun
 		r, runs, ok = cutRun(runs)
 		if r.hash == uint32(f.hash) && bytes.Compare(f.from, r.last) <= 0 && bytes.Compare(r.first, f.to) < 0 {
 			return true
@@ -167,10 +167,10 @@ func (f *Filter) matches(property []byte) bool {
 	return !ok
 }
 
-// Lacks reports whether a block surely has neither a row nor a point deletion under key. It serves readers without an iterator.
+// BlockLacks reports whether a block surely has neither a row nor a point deletion under key. It serves readers without an iterator.
 // table has the table's user properties. block has the properties of the block's index entry, each as id u8 | length uvarint | bytes.
-func Lacks(table map[string]string, block, key []byte) bool {
-	id, f := table[Name], NewFilter(key, append(slices.Clip(key), 0))
+func BlockLacks(table map[string]string, block, key []byte) bool {
+	id, f := table[BlockProperty], NewBlockFilter(key, append(slices.Clip(key), 0))
 	for id != "" && f != nil && len(block) > 0 {
 		property, rest, _ := cutCounted(block[1:], 1)
 		if block[0] == id[0] {

@@ -34,7 +34,7 @@ func propertyOf(t *testing.T, c sstable.BlockPropertyCollector, keys ...[]byte) 
 }
 
 func TestFilterAcceptsEveryBlockInItsRange(t *testing.T) {
-	random, c := rand.New(rand.NewPCG(1, 2)), NewCollector()
+	random, c := rand.New(rand.NewPCG(1, 2)), NewBlockCollector()
 	parts := []string{"\x00", "\x05", "\xff", strings.Repeat("\x05", subBytes-1)}
 	draw := func() []byte {
 		sub := ""
@@ -45,7 +45,7 @@ func TestFilterAcceptsEveryBlockInItsRange(t *testing.T) {
 	}
 	for range 20_000 {
 		keys, span := [][]byte{draw(), draw(), draw()}, object.Span{Lo: draw(), Hi: draw()}
-		property, f := propertyOf(t, c, keys...), NewFilter(span.Lo, span.Hi)
+		property, f := propertyOf(t, c, keys...), NewBlockFilter(span.Lo, span.Hi)
 		if f != nil && slices.ContainsFunc(keys, span.Has) && !f.matches(property) {
 			t.Fatalf("a read of %x skips the block %x", span, keys)
 		}
@@ -58,12 +58,12 @@ func TestFalseMatchesAreRare(t *testing.T) {
 	for n := range stored {
 		keys = append(keys, rowKey(n, ""), rowKey(n, "\x05a"))
 	}
-	property, keyRows := propertyOf(t, NewCollector(), keys...), 0
+	property, keyRows := propertyOf(t, NewBlockCollector(), keys...), 0
 	for n := stored; n < stored+absent; n++ {
-		if NewFilter(object.ElementRange(rowKey(n, ""))).matches(property) {
+		if NewBlockFilter(object.ElementRange(rowKey(n, ""))).matches(property) {
 			t.Errorf("the elements of key %d match", n)
 		}
-		if NewFilter(rowKey(n, ""), rowKey(n, "\x00")).matches(property) {
+		if NewBlockFilter(rowKey(n, ""), rowKey(n, "\x00")).matches(property) {
 			keyRows++
 		}
 	}
@@ -74,7 +74,7 @@ func TestFalseMatchesAreRare(t *testing.T) {
 
 func TestFilterAcceptsMalformedProperties(t *testing.T) {
 	for _, property := range []string{"", "\x80", "\x01a", "\x00has", "\x00hash", "\x00hash\x02a", "\x00hash\x01a"} {
-		if !NewFilter(rowKey(1, ""), rowKey(1, "\xff")).matches([]byte(property)) {
+		if !NewBlockFilter(rowKey(1, ""), rowKey(1, "\xff")).matches([]byte(property)) {
 			t.Errorf("%q is skipped", property)
 		}
 	}
@@ -83,8 +83,8 @@ func TestFilterAcceptsMalformedProperties(t *testing.T) {
 // Tables store these bytes. If they changed under the same name, stored rows would not be found.
 func TestPropertyBytes(t *testing.T) {
 	const want = "01be825c89be82020361005c89be8202046118046262626262626262626262626262626262626262626262"
-	property := propertyOf(t, NewCollector(), rowKey(1, ""), rowKey(1, "\x03a"), rowKey(1, "\x04a"), rowKey(1, "\x04"+strings.Repeat("b", 40)))
-	if got := hex.EncodeToString(property); Name != "rondo.BlockKeys1" || got != want {
-		t.Errorf("%s is %s", Name, got)
+	property := propertyOf(t, NewBlockCollector(), rowKey(1, ""), rowKey(1, "\x03a"), rowKey(1, "\x04a"), rowKey(1, "\x04"+strings.Repeat("b", 40)))
+	if got := hex.EncodeToString(property); BlockProperty != "rondo.BlockKeys1" || got != want {
+		t.Errorf("%s is %s", BlockProperty, got)
 	}
 }

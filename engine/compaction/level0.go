@@ -97,7 +97,7 @@ func (g *Gate) Run(ctx context.Context, db *pebble.DB) {
 		if g.Level0.Sublevels() >= L0Refuse {
 			wait = gateTick
 		}
-		if sleep.For(ctx, wait) != nil {
+		if sleep.Sleep(ctx, wait) != nil {
 			return
 		}
 		g.Level0.Count(db.Metrics())

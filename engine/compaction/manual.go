@@ -35,7 +35,7 @@ const (
 // FlattenStaircases compacts each staircase, until ctx ends.
 func (m Manual) FlattenStaircases(ctx context.Context, level0 *Level0) {
 	for seen, wait := 0, staircaseTick; ; {
-		if sleep.For(ctx, wait) != nil {
+		if sleep.Sleep(ctx, wait) != nil {
 			return
 		}
 		sublevels := level0.Sublevels()
@@ -98,7 +98,7 @@ func (m Manual) UpgradeTables(ctx context.Context) {
 			return
 		}
 		m.Complain(damage.OneLine(err))
-		if sleep.For(ctx, upgradeRetry) != nil {
+		if sleep.Sleep(ctx, upgradeRetry) != nil {
 			return
 		}
 	}

@@ -122,7 +122,7 @@ func (c *Scrub) each(tables []layout.Table, retry bool) (unreachable []layout.Ta
 func (c *Scrub) awaitTier() (outage bool) {
 	c.Progress(c.done, c.all)
 	for {
-		if sleep.For(c.ctx, scrubNap) != nil {
+		if sleep.Sleep(c.ctx, scrubNap) != nil {
 			return outage
 		}
 		if !c.tables.TierDown() {
@@ -268,7 +268,7 @@ func (c *Scrub) block(f *verify.Table, h block.Handle) error {
 	due := c.began.Add(time.Duration(float64(c.read) / float64(c.Rate) * float64(time.Second)))
 	if ahead := time.Until(due); ahead > scrubNap {
 		c.Progress(c.done, c.all)
-		_ = sleep.For(c.ctx, ahead)
+		_ = sleep.Sleep(c.ctx, ahead)
 	}
 	return errors.Join(err, c.ctx.Err())
 }

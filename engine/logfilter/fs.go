@@ -17,21 +17,21 @@ import (
 // writeBytes is how much of a log is held back until Pebble asks for a sync.
 const writeBytes = 128 << 10
 
-// Mark keeps a batch out of the log. Its rows are durable only after a flush. REQUIRES: the batch is empty.
-func Mark(b *pebble.Batch) error { return b.LogData([]byte{markByte}, nil) }
+// MarkUnlogged keeps a batch out of the log. Its rows are durable only after a flush. REQUIRES: the batch is empty.
+func MarkUnlogged(b *pebble.Batch) error { return b.LogData([]byte{markByte}, nil) }
 
-// FS filters the logs that Pebble creates.
-type FS struct {
+// LogFilter filters the logs that Pebble creates.
+type LogFilter struct {
 	vfs.FS
 	logs    sync.Map  // name -> *file, until Pebble removes the log
 	buffers sync.Pool // of *[]byte
 }
 
-// New returns a file system on top of base.
-func New(base vfs.FS) *FS { return &FS{FS: base} }
+// NewLogFilter returns a file system on top of base.
+func NewLogFilter(base vfs.FS) *LogFilter { return &LogFilter{FS: base} }
 
 // Create implements vfs.FS.
-func (fs *FS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (fs *LogFilter) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	base, err := fs.FS.Create(name, c)
 	if err != nil || c != logfs.LogCategory {
 		return base, err
@@ -45,22 +45,22 @@ func (fs *FS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 }
 
 // ReuseForWrite implements vfs.FS. It reuses no file.
-func (fs *FS) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (fs *LogFilter) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	_ = fs.Remove(oldname) // the next start removes a leftover
 	return fs.Create(newname, c)
 }
 
 // Remove implements vfs.FS.
-func (fs *FS) Remove(name string) error {
+func (fs *LogFilter) Remove(name string) error {
 	fs.logs.Delete(name)
 	return fs.FS.Remove(name)
 }
 
 // Unwrap implements vfs.FS.
-func (fs *FS) Unwrap() vfs.FS { return fs.FS }
+func (fs *LogFilter) Unwrap() vfs.FS { return fs.FS }
 
 // Dropped returns by how many bytes Pebble overestimates the logs that it has not removed.
-func (fs *FS) Dropped() (bytes int64) {
+func (fs *LogFilter) Dropped() (bytes int64) {
 	for _, f := range fs.logs.Range {
 		bytes += f.(*file).dropped.Load()
 	}

@@ -22,12 +22,12 @@ const logName, logNumber = "000007.log", 7
 // testLog is Pebble's log writer on top of a filter.
 type testLog struct {
 	t      *testing.T
-	fs     *FS
+	fs     *LogFilter
 	writer *record.LogWriter
 }
 
 func newTestLog(t *testing.T, longHeaders bool) *testLog {
-	l := &testLog{t: t, fs: New(vfs.NewMem())}
+	l := &testLog{t: t, fs: NewLogFilter(vfs.NewMem())}
 	f, err := l.fs.Create(logName, logfs.LogCategory)
 	l.must(err)
 	l.writer = record.NewLogWriter(f, logNumber, record.LogWriterConfig{WriteWALSyncOffsets: func() bool { return longHeaders }})
@@ -69,13 +69,13 @@ func (l *testLog) content() []byte {
 
 func (l *testLog) wantRecords(seed uint64, want [][]byte) {
 	l.t.Helper()
-	if got, end := readRecords(l.content()); !errors.Is(end, io.EOF) || !slices.EqualFunc(got, want, bytes.Equal) {
+	if got, end := readFilteredRecords(l.content()); !errors.Is(end, io.EOF) || !slices.EqualFunc(got, want, bytes.Equal) {
 		l.t.Fatalf("seed %d: %d records and then %v, want %d equal records", seed, len(got), end, len(want))
 	}
 }
 
-// readRecords returns the records that Pebble's reader finds, and why they end.
-func readRecords(content []byte) (records [][]byte, end error) {
+// readFilteredRecords returns the records that Pebble's reader finds, and why they end.
+func readFilteredRecords(content []byte) (records [][]byte, end error) {
 	for r := record.NewReader(bytes.NewReader(content), logNumber); ; {
 		next, err := r.Next()
 		if err != nil {
@@ -106,7 +106,7 @@ func TestLogHasExactlyTheUnmarkedRecords(t *testing.T) {
 		l, unfiltered := newTestLog(t, seed%4 != 0), 0
 		twin, filtered := newTestLog(t, true), 0 // gets only the unmarked records
 		var marked pebble.Batch
-		l.must(Mark(&marked))
+		l.must(MarkUnlogged(&marked))
 		var want [][]byte
 		for range 20 {
 			p := make([]byte, recordLen(r, unfiltered, filtered))
@@ -139,11 +139,11 @@ func TestSyncSeparatesDamageFromATornEnd(t *testing.T) {
 		l.must(l.writer.Close())
 		torn, damaged := l.content(), l.content()
 		clear(torn[synced:][:headerLen])
-		if got, end := readRecords(torn); len(got) != 1 || !errors.Is(end, record.ErrUnexpectedEOF) {
+		if got, end := readFilteredRecords(torn); len(got) != 1 || !errors.Is(end, record.ErrUnexpectedEOF) {
 			t.Errorf("%d bytes left: a torn header after the sync gives %d records and %v", left, len(got), end)
 		}
 		clear(damaged[:headerLen])
-		if _, end := readRecords(damaged); !errors.Is(end, record.ErrZeroedChunk) {
+		if _, end := readFilteredRecords(damaged); !errors.Is(end, record.ErrZeroedChunk) {
 			t.Errorf("%d bytes left: damage to the last synced record gives %v", left, end)
 		}
 	}

@@ -47,7 +47,7 @@ func (t *Tables) falseMatch(r *blockReader, f *file, k wanted) bool {
 		return false
 	}
 	entry, ok := t.indexEntry(r, f, index, k.whole)
-	return ok && blockkeys.Lacks(f.reader.UserProperties, entry.Props, k.whole)
+	return ok && blockkeys.BlockLacks(f.reader.UserProperties, entry.Props, k.whole)
 }
 
 // indexEntry is descend with the properties of the block, which are valid until r reads again.

@@ -28,7 +28,7 @@ type Cache struct {
 
 // New returns a cache that uses about capacity bytes at most. Close gives them back. parent is for DropChildren; nil: no key has one.
 func New(capacity int64, parent ParentLen) *Cache {
-	return NewSharded(capacity, sizing.Defaults(cores.Limit()).RowCacheShards, parent)
+	return NewSharded(capacity, sizing.Defaults(cores.LimitCores()).RowCacheShards, parent)
 }
 
 // shardsOf returns a power of two near the wanted number, with which a shard is neither too small nor too large.

@@ -22,7 +22,7 @@ type flaky struct {
 
 func (f *flaky) ReadAt(ctx context.Context, _ string, p []byte, _ int64) (err error) {
 	if f.reads.Add(1)%f.nth == 0 {
-		if err = sleep.For(ctx, f.delay); err == nil {
+		if err = sleep.Sleep(ctx, f.delay); err == nil {
 			err = f.err
 		}
 	}

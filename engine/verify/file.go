@@ -13,8 +13,8 @@ import (
 // be temporary. The exception is an error that the file system itself marks as damage.
 var ErrUnreadable = errors.New("the file cannot be read")
 
-// Open opens a file whose errors wrap ErrUnreadable, so that they can be told from the errors of the file's parser.
-func Open(fs vfs.FS, name string) (vfs.File, error) {
+// OpenUncached opens a file whose errors wrap ErrUnreadable, so that they can be told from the errors of the file's parser.
+func OpenUncached(fs vfs.FS, name string) (vfs.File, error) {
 	f, err := fs.Open(name)
 	if err != nil {
 		return nil, unreadable(err)

@@ -193,7 +193,7 @@ func allZero(b []byte) bool {
 
 // ScanLog reads a log (num is its number) or a manifest (num is 0) up to its last whole record.
 func ScanLog(fs vfs.FS, name string, num uint64) (Log, error) {
-	f, err := Open(fs, name)
+	f, err := OpenUncached(fs, name)
 	if err != nil {
 		return Log{}, fmt.Errorf("engine: open %s: %w", name, err)
 	}

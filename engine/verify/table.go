@@ -31,7 +31,7 @@ type Table struct {
 
 // OpenTable opens a table. Its errors and those of the Table mean damage, unless they wrap ErrUnreadable.
 func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
-	f, err := Open(fs, name)
+	f, err := OpenUncached(fs, name)
 	if err != nil {
 		return nil, err
 	}

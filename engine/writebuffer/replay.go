@@ -82,7 +82,7 @@ type logTarget struct {
 }
 
 func replayLog(fs vfs.FS, l layout.LogFile, to logTarget) error {
-	f, err := verify.Open(fs, l.Name)
+	f, err := verify.OpenUncached(fs, l.Name)
 	if err != nil {
 		return err
 	}

@@ -128,7 +128,7 @@ func (e Endpoint) host() string {
 
 // Dial opens a connection, with TLS if the URL asks for it. It does not log in.
 func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
-	d := dial.Prepare(ctx, e.Addr)
+	d := dial.NewDialer(ctx, e.Addr)
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	plain, err := d.DialContext(ctx, "tcp", e.Addr)

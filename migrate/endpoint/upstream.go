@@ -45,7 +45,7 @@ func (s *Server) AwaitMaster(ctx context.Context, waiting func()) error {
 				return shard.cutOff()
 			}
 			waiting()
-			if err := sleep.For(ctx, 100*time.Millisecond); err != nil {
+			if err := sleep.Sleep(ctx, 100*time.Millisecond); err != nil {
 				return err
 			}
 		}

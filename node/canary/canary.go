@@ -70,7 +70,7 @@ func (c *Canary) Close() {
 
 func (c *Canary) run(level quorum.Level) {
 	var s streak
-	for c.publish(level, s.err()) && sleep.For(c.ctx, roundPause) == nil {
+	for c.publish(level, s.err()) && sleep.Sleep(c.ctx, roundPause) == nil {
 		keys := 1
 		if s.rounds > 0 {
 			keys = roundKeys

@@ -158,7 +158,7 @@ const newsMark = 0xff
 
 // spreadNews exchanges news with random members, until ctx ends.
 func (a *Archive) spreadNews(ctx context.Context) {
-	for self := a.current().Node; sleep.For(ctx, newsPause) == nil; {
+	for self := a.current().Node; sleep.Sleep(ctx, newsPause) == nil; {
 		members := a.Core.Ring().Members()
 		if len(members) < 2 {
 			continue

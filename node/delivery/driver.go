@@ -75,7 +75,7 @@ type runner struct {
 // run returns when ctx has ended.
 func (r *runner) run(ctx context.Context) {
 	for err := r.relay.Load(); err != nil; err = r.relay.Load() {
-		if r.fail(err); sleep.For(ctx, retryPause) != nil {
+		if r.fail(err); sleep.Sleep(ctx, retryPause) != nil {
 			return
 		}
 	}
@@ -93,9 +93,9 @@ func (r *runner) repeat(ctx context.Context, pause time.Duration, step func() (m
 		switch more, err := step(); {
 		case err != nil:
 			r.fail(err)
-			_ = sleep.For(ctx, retryPause)
+			_ = sleep.Sleep(ctx, retryPause)
 		case !more:
-			_ = sleep.For(ctx, pause-time.Since(began))
+			_ = sleep.Sleep(ctx, pause-time.Since(began))
 			r.awaitRecords(ctx)
 		}
 	}

@@ -134,7 +134,7 @@ func (s *Sentinel) update() {
 func (s *Sentinel) Stop(ctx context.Context) {
 	s.stopping.Store(true)
 	if s.o.Directory.hasClientsToMove() {
-		_ = sleep.For(ctx, moveNotice+3*updateEvery)
+		_ = sleep.Sleep(ctx, moveNotice+3*updateEvery)
 	}
 	s.conns.Stop()
 	_ = s.o.Listener.Close() // the accept loop reports errors that matter

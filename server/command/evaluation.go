@@ -83,7 +83,7 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 	x.within = inputWithin(x.in, stamp, random)
 	x.within.IDTime = x.idTime
 	var pages []object.ElementRef // of the strings that the command has tried to read
-	var tries progress.Guard
+	var tries progress.ProgressGuard
 	for try := 0; ; try++ {
 		if x.guesses.stalled(try) {
 			return resp.Value{}, errNotInView

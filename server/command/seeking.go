@@ -105,7 +105,7 @@ func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 	}
 	s.in, s.v, s.m = in, v, m
 	defer func() { s.in, s.v, s.m, s.writes = nil, nil, nil, nil }()
-	var tries progress.Guard
+	var tries progress.ProgressGuard
 	for {
 		s.round++
 		s.used = make([]object.ElementRef, 0, len(s.reads)+4) // the driver may still hold reads

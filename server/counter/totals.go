@@ -6,8 +6,8 @@ import (
 	"github.com/rondokv/rondo/server/stats"
 )
 
-// Totals are the counts that belong to no single command.
-type Totals struct {
+// Counters are the counts that belong to no single command.
+type Counters struct {
 	Commands   atomic.Int64
 	Hits       atomic.Int64 // keys that reads have found
 	Misses     atomic.Int64
@@ -28,13 +28,13 @@ type Totals struct {
 }
 
 // CountError counts an error reply.
-func (t *Totals) CountError(text string) {
+func (t *Counters) CountError(text string) {
 	t.Errors.Add(1)
 	t.ErrorsByCode.Add(text)
 }
 
 // Reset sets all counts to zero, except Panics.
-func (t *Totals) Reset() {
+func (t *Counters) Reset() {
 	for _, c := range []*atomic.Int64{
 		&t.Commands, &t.Hits, &t.Misses, &t.Errors, &t.Scattered, &t.SplitMulti, &t.Moved, &t.Nudges, &t.GivenUp,
 		&t.DeniedAuth, &t.DeniedCommand, &t.DeniedKey, &t.DeniedChannel, &t.DeniedDatabase,

@@ -67,7 +67,7 @@ type Options struct {
 	StoodStill func() bool
 	// Now reads a monotonic clock, in ns.
 	Now    func() int64
-	Totals *counter.Totals
+	Totals *counter.Counters
 	Levels *counter.Levels
 	Log    *slog.Logger
 }

@@ -38,7 +38,7 @@ func (okOp) Eval(*object.Input, *object.View, *object.Mutation) resp.Value { ret
 
 func newExecutor(n Node) *Executor {
 	x := New(NewShared(Options{
-		Node: n, Totals: new(counter.Totals), Levels: new(counter.Levels), Log: slog.New(slog.DiscardHandler),
+		Node: n, Totals: new(counter.Counters), Levels: new(counter.Levels), Log: slog.New(slog.DiscardHandler),
 	}), nil, false)
 	x.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1}).Topology()
 	level := quorum.Choice{Level: quorum.Quorum}

@@ -22,7 +22,7 @@ type Rule struct {
 // Policy holds a server's levels, for connections and users that choose none. It is immutable.
 type Policy struct {
 	Defaults consistency.Levels
-	Rules    prefix.Table[Rule]
+	Rules    prefix.PrefixTable[Rule]
 }
 
 // Levels are the consistency levels of a connection. For reads and for writes, the first of these that sets a level counts: Force, the

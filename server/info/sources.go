@@ -32,7 +32,7 @@ type Sources struct {
 	Tracker *tracking.Tracker
 	Scripts *script.Engine
 
-	Totals   *counter.Totals
+	Totals   *counter.Counters
 	Levels   *counter.Levels
 	Commands []Command
 	// Admission describes the commands that run, and the commands that wait to begin.

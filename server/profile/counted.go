@@ -75,7 +75,7 @@ func (c counted) serveGrowth(r *http.Request, p *pprof.Profile, span time.Durati
 	if err != nil {
 		return failure(err)
 	}
-	_ = sleep.For(r.Context(), span) // a client that closes its side of the connection ends the profile early
+	_ = sleep.Sleep(r.Context(), span) // a client that closes its side of the connection ends the profile early
 	after, err := snapshot(p)
 	if err != nil {
 		return failure(err)

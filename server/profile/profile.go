@@ -89,7 +89,7 @@ func recording(start func(io.Writer) error, stop func(), usual time.Duration) pa
 		if err := start(&out); err != nil {
 			return failure(err)
 		}
-		_ = sleep.For(r.Context(), span) // a client that closes its side of the connection ends the profile early
+		_ = sleep.Sleep(r.Context(), span) // a client that closes its side of the connection ends the profile early
 		stop()
 		return http.StatusOK, out.Bytes()
 	}

@@ -112,7 +112,7 @@ func (b *budget) poll() error {
 	}
 	b.polls++
 	if b.polls%pollsOnOneCore == 0 && time.Duration(b.engine.opt.Now()-b.began) > longestOnOneCore {
-		cores.UseAll()
+		cores.UseAllCores()
 	}
 	return nil
 }

@@ -167,7 +167,7 @@ func (n *node) start() {
 		loseStock(n.store)
 	}
 	n.receipts = receipt.NewLog(n.clock.Read(), keepReceipts)
-	n.trail, n.lives = trail.New(n.clock.Read()), map[*node]uint32{}
+	n.trail, n.lives = trail.NewTrail(n.clock.Read()), map[*node]uint32{}
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)

@@ -9,8 +9,8 @@ import (
 
 // The limits of a batch. Further operations wait for the next batch.
 const (
-	MaxMembers = 128
-	MaxBytes   = 256 << 10
+	MaxBatchMembers = 128
+	MaxBatchBytes   = 256 << 10
 )
 
 // Candidate describes a waiting operation. The zero Candidate runs alone.
@@ -35,14 +35,14 @@ type Class struct {
 // scans limits how often Select looks at a candidate. Each scan finds the candidates that share a key only with a later member.
 const scans = 3
 
-// Select returns the ascending indexes of the members of the batch that candidate 0 starts; nil if that candidate runs alone.
+// SelectBatch returns the ascending indexes of the members of the batch that candidate 0 starts; nil if that candidate runs alone.
 // There are n candidates, the oldest first. describe may be called several times for each.
-func Select(n int, describe func(i int) Candidate) []int {
+func SelectBatch(n int, describe func(i int) Candidate) []int {
 	if n < 2 {
 		return nil
 	}
 	first := describe(0)
-	if len(first.Keys) == 0 || first.Bytes >= MaxBytes {
+	if len(first.Keys) == 0 || first.Bytes >= MaxBatchBytes {
 		return nil
 	}
 	var keys KeySet
@@ -50,12 +50,12 @@ func Select(n int, describe func(i int) Candidate) []int {
 	members, bytes := []int{0}, first.Bytes
 	for scan, known := 0, 0; scan < scans && known < keys.Len(); scan++ {
 		known = keys.Len()
-		for i := 1; i < n && len(members) < MaxMembers; i++ {
+		for i := 1; i < n && len(members) < MaxBatchMembers; i++ {
 			at, joined := slices.BinarySearch(members, i)
 			if joined {
 				continue
 			}
-			if c := describe(i); keys.HasAny(c.Keys) && c.Class == first.Class && bytes+c.Bytes <= MaxBytes {
+			if c := describe(i); keys.HasAny(c.Keys) && c.Class == first.Class && bytes+c.Bytes <= MaxBatchBytes {
 				members, bytes = slices.Insert(members, at, i), bytes+c.Bytes
 				keys.Add(c.Keys)
 			}

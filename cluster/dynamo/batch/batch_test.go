@@ -20,7 +20,7 @@ func on(letters string) (c Candidate) {
 
 func TestSelect(t *testing.T) {
 	atAll, half, huge := on("a"), on("a"), on("a")
-	atAll.Class.Write.Level, half.Bytes, huge.Bytes = quorum.All, MaxBytes/2+1, MaxBytes
+	atAll.Class.Write.Level, half.Bytes, huge.Bytes = quorum.All, MaxBatchBytes/2+1, MaxBatchBytes
 	for _, c := range []struct {
 		name    string
 		waiting []Candidate
@@ -36,7 +36,7 @@ func TestSelect(t *testing.T) {
 		{"too many bytes", []Candidate{on("a"), half, half, on("a")}, []int{0, 1, 3}},
 		{"the first is large", []Candidate{huge, on("a")}, nil},
 	} {
-		if got := Select(len(c.waiting), func(i int) Candidate { return c.waiting[i] }); !slices.Equal(got, c.want) {
+		if got := SelectBatch(len(c.waiting), func(i int) Candidate { return c.waiting[i] }); !slices.Equal(got, c.want) {
 			t.Errorf("%s: the members are %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -44,12 +44,12 @@ func TestSelect(t *testing.T) {
 
 func TestSelectStopsAtAFullBatch(t *testing.T) {
 	described := 0
-	members := Select(100*MaxMembers, func(int) Candidate {
+	members := SelectBatch(100*MaxBatchMembers, func(int) Candidate {
 		described++
 		return on("a")
 	})
-	if len(members) != MaxMembers || described != MaxMembers {
-		t.Errorf("%d members of %d described candidates, want %d of each", len(members), described, MaxMembers)
+	if len(members) != MaxBatchMembers || described != MaxBatchMembers {
+		t.Errorf("%d members of %d described candidates, want %d of each", len(members), described, MaxBatchMembers)
 	}
 }
 

@@ -6,10 +6,10 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Report is what a node's trail says about one forwarded write.
+// TrailReport is what a node's trail says about one forwarded write.
 //
 //	report = acked u8 | count u8 | unvouched node u64 ... | count u8 | returned node u64 ...
-type Report struct {
+type TrailReport struct {
 	// Acked says that the node has acknowledged the write.
 	Acked bool
 	// Unvouched are the peers from which the node may have got the write without its receipt.
@@ -20,7 +20,7 @@ type Report struct {
 
 // Report returns the report on a write that was forwarded when its node's clock read after. last is the last stamp in the write's receipt,
 // or zero. The result is nil if the trail has forgotten that time.
-func (t *Trail) Report(partition uint16, after object.HLC, last object.Stamp) *Report {
+func (t *Trail) Report(partition uint16, after object.HLC, last object.Stamp) *TrailReport {
 	s, in := t.lock(partition)
 	defer s.mu.Unlock()
 	t.returns.mu.Lock()
@@ -28,7 +28,7 @@ func (t *Trail) Report(partition uint16, after object.HLC, last object.Stamp) *R
 	if max(s.forgotten, t.returns.forgotten) > after {
 		return nil
 	}
-	r := new(Report)
+	r := new(TrailReport)
 	for p := range in.peers() {
 		r.Acked = r.Acked || p.node == last.Node && p.ackedFrom <= last.HLC && last.HLC <= p.ackedTo
 		if p.unvouched > after {
@@ -44,7 +44,7 @@ func (t *Trail) Report(partition uint16, after object.HLC, last object.Stamp) *R
 }
 
 // Append appends the bytes of a report. A nil report has no bytes.
-func (r *Report) Append(dst []byte) []byte {
+func (r *TrailReport) Append(dst []byte) []byte {
 	if r == nil {
 		return dst
 	}
@@ -63,12 +63,12 @@ func appendNodes(dst []byte, ids []object.NodeID) []byte {
 	return dst
 }
 
-// ParseReport reads the report at the front of b. It returns nil if b has no whole report.
-func ParseReport(b []byte) *Report {
+// ParseTrailReport reads the report at the front of b. It returns nil if b has no whole report.
+func ParseTrailReport(b []byte) *TrailReport {
 	if len(b) == 0 {
 		return nil
 	}
-	r, rest := &Report{Acked: b[0] == 1}, b[1:]
+	r, rest := &TrailReport{Acked: b[0] == 1}, b[1:]
 	for _, ids := range [...]*[]object.NodeID{&r.Unvouched, &r.Returned} {
 		if len(rest) == 0 || len(rest) <= 8*int(rest[0]) {
 			return nil

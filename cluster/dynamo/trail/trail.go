@@ -49,8 +49,8 @@ func (t *Trail) Prefetch(partition uint16) {
 	}
 }
 
-// New returns the trail of a node whose clock reads now, which is above all stamps of its earlier lives.
-func New(now object.HLC) *Trail { return &Trail{start: now} }
+// NewTrail returns the trail of a node whose clock reads now, which is above all stamps of its earlier lives.
+func NewTrail(now object.HLC) *Trail { return &Trail{start: now} }
 
 // Link sets Previous in a plain write that this node has just stamped. REQUIRES: the writes of a partition come in the order of their stamps.
 func (t *Trail) Link(m *wire.Write) {

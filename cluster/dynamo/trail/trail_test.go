@@ -17,7 +17,7 @@ const (
 
 // writes returns linked writes of the primary with the stamps 10, 20, 30 and 40. The third write has no receipt.
 func writes() (all []*wire.Write) {
-	sender := New(started)
+	sender := NewTrail(started)
 	for stamp := object.HLC(10); stamp <= 40; stamp += 10 {
 		m := &wire.Write{Header: wire.Header{HLC: stamp + 1, ID: uint64(stamp)}, Reason: wire.ReasonClient, Last: stamp}
 		if stamp != 30 {
@@ -41,7 +41,7 @@ func TestUnvouchedRows(t *testing.T) {
 	}
 	element := object.ElementRow{Stamp: object.Stamp{HLC: 20, Node: primary, Inc: 1}}
 	restarted := &wire.Write{Reason: wire.ReasonClient, Last: 60}
-	New(55).Link(restarted)
+	NewTrail(55).Link(restarted)
 	for name, c := range map[string]struct {
 		heard []wire.Message
 		want  bool // whether the write with the stamp 20 may have come without its receipt
@@ -67,7 +67,7 @@ func TestUnvouchedRows(t *testing.T) {
 		"messages without rows": {[]wire.Message{&wire.Read{Header: late}, &wire.ReadReply{Header: late}, &wire.Accept{Header: late}}, false},
 		"another partition":     {[]wire.Message{&wire.Fetched{Header: wire.Header{HLC: 50, Partition: 1}}}, false},
 	} {
-		replica := New(0)
+		replica := NewTrail(0)
 		for _, m := range c.heard {
 			replica.Hear(primary, m)
 		}
@@ -94,7 +94,7 @@ func TestAcks(t *testing.T) {
 		"shadowed":                     {[]answer{{0, true}, {1, false}, {3, true}}, false},
 		"an earlier write is shadowed": {[]answer{{0, false}, {1, true}}, true},
 	} {
-		replica := New(0)
+		replica := NewTrail(0)
 		for _, m := range w {
 			replica.Hear(primary, m)
 		}
@@ -115,7 +115,7 @@ func TestAcks(t *testing.T) {
 }
 
 func TestReplacedPeerEndsReportsOfItsTime(t *testing.T) {
-	replica := New(0)
+	replica := NewTrail(0)
 	for id := range object.NodeID(maxPeers + 1) {
 		replica.PeerUp(id+1, 100+object.HLC(id))
 	}
@@ -128,13 +128,13 @@ func TestReplacedPeerEndsReportsOfItsTime(t *testing.T) {
 }
 
 func TestReportBytes(t *testing.T) {
-	for _, r := range []*Report{nil, {}, {Acked: true, Unvouched: []object.NodeID{1, 2}, Returned: []object.NodeID{3}}} {
+	for _, r := range []*TrailReport{nil, {}, {Acked: true, Unvouched: []object.NodeID{1, 2}, Returned: []object.NodeID{3}}} {
 		b := r.Append(nil)
-		if got := ParseReport(b); !reflect.DeepEqual(got, r) {
+		if got := ParseTrailReport(b); !reflect.DeepEqual(got, r) {
 			t.Errorf("%+v has become %+v", r, got)
 		}
 		for n := range b {
-			if ParseReport(b[:n]) != nil {
+			if ParseTrailReport(b[:n]) != nil {
 				t.Errorf("%d of %d bytes are a report", n, len(b))
 			}
 		}
@@ -142,7 +142,7 @@ func TestReportBytes(t *testing.T) {
 }
 
 func TestPrimariesTakeTurns(t *testing.T) {
-	w, replica := writes(), New(0)
+	w, replica := writes(), NewTrail(0)
 	for _, m := range w {
 		replica.Hear(primary, m)
 		if m != w[1] {
@@ -150,7 +150,7 @@ func TestPrimariesTakeTurns(t *testing.T) {
 		}
 	}
 	replica.Sent(primary, &wire.WriteReply{Header: w[1].Header})
-	want := &Report{Acked: true, Unvouched: []object.NodeID{primary + 1}}
+	want := &TrailReport{Acked: true, Unvouched: []object.NodeID{primary + 1}}
 	if got := replica.Report(0, 15, object.Stamp{HLC: 20, Node: primary}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -163,7 +163,7 @@ func TestMemoryOfAPartition(t *testing.T) {
 	if size := reflect.TypeFor[partition]().Size(); size > 2*prefetch.Line {
 		t.Errorf("a partition has %d bytes", size)
 	}
-	w, replica, ack := writes(), New(0), new(wire.WriteReply)
+	w, replica, ack := writes(), NewTrail(0), new(wire.WriteReply)
 	if n := testing.AllocsPerRun(10, func() {
 		for _, m := range w {
 			replica.Hear(primary, m)
@@ -179,7 +179,7 @@ func TestMemoryOfAPartition(t *testing.T) {
 
 // BenchmarkWriteAndAck visits so many partitions that their records are not in the processor's nearest caches.
 func BenchmarkWriteAndAck(b *testing.B) {
-	m, replica, ack := writes()[0], New(0), new(wire.WriteReply)
+	m, replica, ack := writes()[0], NewTrail(0), new(wire.WriteReply)
 	for b.Loop() {
 		m.Partition = m.Partition*25173 + 13849
 		ack.Header = m.Header

@@ -23,7 +23,7 @@ func (tx *Transactions) batch(now timing.Time, op *inflight.Op, waiting []*locks
 	if join == nil {
 		return
 	}
-	selected := batch.Select(len(waiting), func(i int) batch.Candidate { return tx.candidate(now, waiting[i]) })
+	selected := batch.SelectBatch(len(waiting), func(i int) batch.Candidate { return tx.candidate(now, waiting[i]) })
 	if selected == nil {
 		return
 	}

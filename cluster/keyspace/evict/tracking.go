@@ -119,7 +119,7 @@ const agePause = 10 * time.Second
 
 // ageUses ages the table of uses until ctx ends. It runs beside eviction, because writers must not wait for the visit of a large table.
 func (e *Evictor) ageUses(ctx context.Context) {
-	for sleep.For(ctx, agePause) == nil {
+	for sleep.Sleep(ctx, agePause) == nil {
 		if uses := e.uses.Load(); uses != nil {
 			uses.Age(ticksOf(e.o.Now()))
 		}

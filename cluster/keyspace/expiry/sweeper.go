@@ -203,7 +203,7 @@ func (s *Sweeper) Remove(ctx context.Context, candidates [][]byte) (int, error) 
 	parts := splitByKey(candidates, max(len(candidates)/s.Workers+1, leastSweep))
 	errs := make([]error, len(parts))
 	var removed atomic.Int64
-	parallel.Run(len(parts), func(i int) {
+	parallel.Parallel(len(parts), func(i int) {
 		r := removals{writer: s.NewWriter()}
 		errs[i] = s.removePart(ctx, &r, parts[i])
 		removed.Add(int64(r.removed))

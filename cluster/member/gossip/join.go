@@ -273,7 +273,7 @@ func lookup(ctx context.Context, addr string) ([]netip.AddrPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip: seed %q: %w", addr, err)
 	}
-	ips, err := dial.Lookup(ctx, host)
+	ips, err := dial.LookupHost(ctx, host)
 	if err != nil {
 		return nil, fmt.Errorf("gossip: seed %q: %w", addr, err)
 	}

@@ -37,5 +37,5 @@ func (Sockets) Bind(at netip.AddrPort, l *log.Logger) (Port, error) {
 
 // Dial implements Network.
 func (Sockets) Dial(ctx context.Context, addr string, limit time.Duration) (net.Conn, error) {
-	return dial.Within(ctx, addr, limit)
+	return dial.DialWithin(ctx, addr, limit)
 }

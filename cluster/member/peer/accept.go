@@ -25,7 +25,7 @@ func (l *Links) accept() {
 			// For example out of file descriptors: other connections may end.
 			pause = backoff.Doubling[time.Duration]{First: 5 * time.Millisecond, Longest: time.Second}.Next(pause)
 			l.log.Error("cannot accept peers", "err", err, "again_in", pause)
-			_ = sleep.For(l.ctx, pause)
+			_ = sleep.Sleep(l.ctx, pause)
 			continue
 		}
 		pause = 0

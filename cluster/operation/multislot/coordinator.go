@@ -124,7 +124,7 @@ var _ span.Courier = (*host)(nil)
 func (h *host) detach(steps []*span.Call, then func(span.Host)) { h.Detach(steps, h, then) }
 
 // Sleep implements span.Host.
-func (h *host) Sleep(d timing.Time) bool { return sleep.For(h.ctx, time.Duration(d)) == nil }
+func (h *host) Sleep(d timing.Time) bool { return sleep.Sleep(h.ctx, time.Duration(d)) == nil }
 
 // Time implements span.Host.
 func (h *host) Time() timing.Time { return h.View.Time() }

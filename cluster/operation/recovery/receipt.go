@@ -41,7 +41,7 @@ type answer struct {
 	node    object.NodeID
 	verdict receipt.Verdict
 	receipt receipt.Receipt
-	report  *trail.Report // nil if the node has none
+	report  *trail.TrailReport // nil if the node has none
 }
 
 // ask asks one node for the receipt of a write. The verdict is Unknown if the node has not answered.
@@ -56,7 +56,7 @@ func (m *Machine) ask(id ring.NodeID, p ring.Partition, a request.Attempt) (_ an
 	if !ok {
 		return answer{}, false
 	}
-	return answer{node: s.Node, verdict: receipt.Verdict(s.Answer[0]), receipt: found, report: trail.ParseReport(rest)}, true
+	return answer{node: s.Node, verdict: receipt.Verdict(s.Answer[0]), receipt: found, report: trail.ParseTrailReport(rest)}, true
 }
 
 // mayAnswer reports whether a node is worth asking. A node that is held down still answers, and may be the only replica that has not

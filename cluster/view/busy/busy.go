@@ -15,8 +15,8 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Tracker knows until when each node is busy. Any goroutine may use it.
-type Tracker struct {
+// Busy knows until when each node is busy. Any goroutine may use it.
+type Busy struct {
 	view   *view.View
 	ticker *ticker.Ticker
 	send   func(object.NodeID, wire.Message) bool
@@ -29,7 +29,7 @@ type Tracker struct {
 	stalled atomic.Int64 // the timing.Time until which AnyStall is true
 
 	mu       sync.Mutex // taken with the mutexes of partitions held
-	steps    []*Step
+	steps    []*BusyStep
 	nodes    map[object.NodeID]timing.Time // until when operations wait for a node; this node is among them
 	stalls   map[object.NodeID]timing.Time // until when a node counts as stalled
 	large    timing.Time                   // until when large work, and not only a write stall, makes this node busy
@@ -37,10 +37,10 @@ type Tracker struct {
 	notified timing.Time                   // when the other members were last notified
 }
 
-// New returns a tracker that notifies the other members with send. stall returns the age of the store's write stall, or 0.
+// NewBusy returns a tracker that notifies the other members with send. stall returns the age of the store's write stall, or 0.
 // If stall is nil, Applies detects the stalls.
-func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool, stall func() time.Duration) *Tracker {
-	b := &Tracker{view: v, ticker: t, send: send, stall: stall, stalls: make(map[object.NodeID]timing.Time)}
+func NewBusy(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) bool, stall func() time.Duration) *Busy {
+	b := &Busy{view: v, ticker: t, send: send, stall: stall, stalls: make(map[object.NodeID]timing.Time)}
 	if stall == nil {
 		b.Applies = new(Applies)
 		b.stall = b.Applies.stall
@@ -48,8 +48,8 @@ func New(v *view.View, t *ticker.Ticker, send func(object.NodeID, wire.Message) 
 	return b
 }
 
-// Step is a large step of this node. It is kept until it has ended and is due.
-type Step struct {
+// BusyStep is a large step of this node. It is kept until it has ended and is due.
+type BusyStep struct {
 	durable *atomic.Uint64 // the partition's latest durable batch
 	began   timing.Time
 	due     timing.Time // when it should have ended
@@ -79,12 +79,12 @@ const (
 
 // Grow gives a step time for more work. If s is nil, the step becomes a large one. durable is the number of its
 // partition's latest durable batch.
-func (b *Tracker) Grow(s *Step, durable *atomic.Uint64, t timing.Time) *Step {
+func (b *Busy) Grow(s *BusyStep, durable *atomic.Uint64, t timing.Time) *BusyStep {
 	now := b.view.Time()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if s == nil {
-		s = &Step{durable: durable, began: now, due: now + dueBase}
+		s = &BusyStep{durable: durable, began: now, due: now + dueBase}
 		b.steps = append(b.steps, s)
 		b.ticker.Need(now)
 	}
@@ -93,7 +93,7 @@ func (b *Tracker) Grow(s *Step, durable *atomic.Uint64, t timing.Time) *Step {
 }
 
 // End records that a large step releases its mutex. From now on only a large batch keeps the node busy.
-func (b *Tracker) End(s *Step, batch uint64) {
+func (b *Busy) End(s *BusyStep, batch uint64) {
 	now := b.view.Time()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -105,7 +105,7 @@ func (b *Tracker) End(s *Step, batch uint64) {
 
 // Progress makes this node busy for a moment. Long work that no rows measure, such as a script, calls it for as long as it goes on.
 // pause is how much longer than a moment the next call may take.
-func (b *Tracker) Progress(pause timing.Time) {
+func (b *Busy) Progress(pause timing.Time) {
 	if b.view.Alone() {
 		return
 	}
@@ -118,10 +118,10 @@ func (b *Tracker) Progress(pause timing.Time) {
 }
 
 // counts reports whether the step makes its node busy.
-func (s *Step) counts(now timing.Time) bool { return now-s.began >= busyAfter && now < s.due }
+func (s *BusyStep) counts(now timing.Time) bool { return now-s.began >= busyAfter && now < s.due }
 
 // Tick marks this node as busy while it has a large step or a write stall, and notifies the other members. Only the ticker calls it.
-func (b *Tracker) Tick(now timing.Time) {
+func (b *Busy) Tick(now timing.Time) {
 	stall := timing.Time(b.stall())
 	// The other nodes take over the work of a sick node, and must not wait for it.
 	awaited := stall >= busyAfter && stall < longestStall && !b.view.SicknessOf(b.view.ID).Impaired()
@@ -143,15 +143,15 @@ func (b *Tracker) Tick(now timing.Time) {
 }
 
 // refresh reports whether it is time to notify the other members. awaited says that operations wait for the stall.
-func (b *Tracker) refresh(now, stall timing.Time, awaited bool) bool {
+func (b *Busy) refresh(now, stall timing.Time, awaited bool) bool {
 	stalled := stall >= busyAfter
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	// A large batch can fill the store's write buffer, so that later batches wait although it is durable.
-	large := now < b.working || slices.ContainsFunc(b.steps, func(s *Step) bool {
+	large := now < b.working || slices.ContainsFunc(b.steps, func(s *BusyStep) bool {
 		return s.counts(now) && (!s.ended || s.durable.Load() < s.batch || stalled)
 	})
-	b.steps = slices.DeleteFunc(b.steps, func(s *Step) bool { return s.ended && now >= s.due })
+	b.steps = slices.DeleteFunc(b.steps, func(s *BusyStep) bool { return s.ended && now >= s.due })
 	if len(b.steps) > 0 || stall > 0 || b.self.Load() {
 		b.ticker.Need(now)
 	}
@@ -174,7 +174,7 @@ func (b *Tracker) refresh(now, stall timing.Time, awaited bool) bool {
 }
 
 // Receive handles the notice of a busy peer.
-func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
+func (b *Busy) Receive(from object.NodeID, m *wire.Notice) {
 	now := b.view.Time()
 	until := now + timing.Time(m.Budget)*timing.Millisecond
 	if string(m.Body) == stallBody {
@@ -185,19 +185,19 @@ func (b *Tracker) Receive(from object.NodeID, m *wire.Notice) {
 	b.markLocked(from, until)
 }
 
-func (b *Tracker) markStalled(id object.NodeID, now timing.Time) {
+func (b *Busy) markStalled(id object.NodeID, now timing.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.stalls[id] = now + stallLasts
 	b.stalled.Store(int64(now + stallLasts))
 }
 
-func (b *Tracker) markLargeLocked(now timing.Time) {
+func (b *Busy) markLargeLocked(now timing.Time) {
 	b.large = now + b.view.Timeout
 	b.markLocked(b.view.ID, b.large)
 }
 
-func (b *Tracker) markLocked(id object.NodeID, until timing.Time) {
+func (b *Busy) markLocked(id object.NodeID, until timing.Time) {
 	if b.nodes == nil {
 		b.nodes = make(map[object.NodeID]timing.Time)
 	}
@@ -208,13 +208,13 @@ func (b *Tracker) markLocked(id object.NodeID, until timing.Time) {
 }
 
 // Self reports whether this node is busy, as of the latest tick or large step.
-func (b *Tracker) Self() bool { return b.self.Load() }
+func (b *Busy) Self() bool { return b.self.Load() }
 
 // AnyStall reports whether a write stall makes any node busy. It takes no lock.
-func (b *Tracker) AnyStall() bool { return b.view.Time() < timing.Time(b.stalled.Load()) }
+func (b *Busy) AnyStall() bool { return b.view.Time() < timing.Time(b.stalled.Load()) }
 
 // StallAt reports whether a write stall makes a replica of a slot busy.
-func (b *Tracker) StallAt(slot object.Slot) bool {
+func (b *Busy) StallAt(slot object.Slot) bool {
 	if !b.AnyStall() {
 		return false
 	}
@@ -225,7 +225,7 @@ func (b *Tracker) StallAt(slot object.Slot) bool {
 }
 
 // Large reports whether large work makes this node busy. Such work explains delays, while a write stall may be the sign of a slow disk.
-func (b *Tracker) Large() bool {
+func (b *Busy) Large() bool {
 	now := b.view.Time()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -233,14 +233,14 @@ func (b *Tracker) Large() bool {
 }
 
 // Until implements local.Options.BusyUntil.
-func (b *Tracker) Until(id object.NodeID) timing.Time {
+func (b *Busy) Until(id object.NodeID) timing.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.nodes[id]
 }
 
 // AnyWithin reports whether any node is busy, or was busy less than d ago.
-func (b *Tracker) AnyWithin(d time.Duration) bool {
+func (b *Busy) AnyWithin(d time.Duration) bool {
 	since := b.view.Time() - timing.Time(d)
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -31,8 +31,8 @@ const (
 	idleAfter = 1000 * timing.Millisecond
 )
 
-// Options connect a Detector to its node. No function may block.
-type Options struct {
+// LatenessOptions connect a Detector to its node. No function may block.
+type LatenessOptions struct {
 	// NeedTick asks for a call of Tick as soon as possible.
 	NeedTick func()
 	// Probe sends a question that a peer answers at once. It returns false if it has sent nothing.
@@ -47,9 +47,9 @@ type Options struct {
 	OnOverdue func(object.NodeID)
 }
 
-// Detector judges the peers of one node. Any goroutine may use it.
-type Detector struct {
-	o        Options
+// Lateness judges the peers of one node. Any goroutine may use it.
+type Lateness struct {
+	o        LatenessOptions
 	peers    atomic.Pointer[map[object.NodeID]*peer] // replaced, never changed
 	late     atomic.Pointer[[]verdict]               // likewise; nil: no peer is late
 	verdicts atomic.Uint64
@@ -86,14 +86,14 @@ type peer struct {
 	lateUntil  timing.Time
 }
 
-// New returns a detector that knows no peer.
-func New(o Options) *Detector {
-	d := &Detector{o: o, lag: peak{lasts: lagLasts}}
+// NewLateness returns a detector that knows no peer.
+func NewLateness(o LatenessOptions) *Lateness {
+	d := &Lateness{o: o, lag: peak{lasts: lagLasts}}
 	d.peers.Store(&map[object.NodeID]*peer{})
 	return d
 }
 
-func (d *Detector) peer(id object.NodeID) *peer {
+func (d *Lateness) peer(id object.NodeID) *peer {
 	if p := (*d.peers.Load())[id]; p != nil {
 		return p
 	}
@@ -102,7 +102,7 @@ func (d *Detector) peer(id object.NodeID) *peer {
 	return d.peerLocked(id)
 }
 
-func (d *Detector) peerLocked(id object.NodeID) *peer {
+func (d *Lateness) peerLocked(id object.NodeID) *peer {
 	peers := *d.peers.Load()
 	if peers[id] == nil {
 		peers = maps.Clone(peers)
@@ -114,7 +114,7 @@ func (d *Detector) peerLocked(id object.NodeID) *peer {
 }
 
 // Sending must precede each message that an operation waits for.
-func (d *Detector) Sending(to object.NodeID, m wire.Message) {
+func (d *Lateness) Sending(to object.NodeID, m wire.Message) {
 	if !wire.IsRequest(m) || m.Head().ID == 0 {
 		return
 	}
@@ -124,7 +124,7 @@ func (d *Detector) Sending(to object.NodeID, m wire.Message) {
 }
 
 // Receiving must precede the messages of one read, and Received must follow them.
-func (d *Detector) Receiving(from object.NodeID, ms []wire.Message) {
+func (d *Lateness) Receiving(from object.NodeID, ms []wire.Message) {
 	p, replies := d.peer(from), 0
 	p.handling.Add(1)
 	for _, m := range ms {
@@ -148,14 +148,14 @@ func (d *Detector) Receiving(from object.NodeID, ms []wire.Message) {
 }
 
 // Received ends a call of Receiving.
-func (d *Detector) Received(from object.NodeID) {
+func (d *Lateness) Received(from object.NodeID) {
 	if p := d.peer(from); p.handling.Add(-1) < 0 { // the peer was forgotten just as Receiving began
 		p.handling.Add(1)
 	}
 }
 
 // Down ends the wait for a peer whose link has failed.
-func (d *Detector) Down(id object.NodeID) {
+func (d *Lateness) Down(id object.NodeID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	p := d.peerLocked(id)
@@ -164,28 +164,28 @@ func (d *Detector) Down(id object.NodeID) {
 }
 
 // Late reports whether a peer is overdue, or was overdue lately.
-func (d *Detector) Late(id object.NodeID) bool {
+func (d *Lateness) Late(id object.NodeID) bool {
 	late := d.late.Load()
 	return late != nil && slices.ContainsFunc(*late, func(v verdict) bool { return v.id == id })
 }
 
 // Overdue reports whether a late peer is silent at present.
-func (d *Detector) Overdue(id object.NodeID) bool {
+func (d *Lateness) Overdue(id object.NodeID) bool {
 	late := d.late.Load()
 	return late != nil && slices.Contains(*late, verdict{id, true})
 }
 
 // Prompt implements local.Options.Forwards.
-func (d *Detector) Prompt() bool { return !d.delayed.Load() && !d.expired.Load() }
+func (d *Lateness) Prompt() bool { return !d.delayed.Load() && !d.expired.Load() }
 
 // Expired implements local.Options.Forwards.
-func (d *Detector) Expired() { d.expired.Store(true) }
+func (d *Lateness) Expired() { d.expired.Store(true) }
 
 // Verdicts returns how often a peer has become overdue.
-func (d *Detector) Verdicts() uint64 { return d.verdicts.Load() }
+func (d *Lateness) Verdicts() uint64 { return d.verdicts.Load() }
 
 // Tick judges the peers. It must be called several times a second, and after NeedTick.
-func (d *Detector) Tick(now timing.Time) {
+func (d *Lateness) Tick(now timing.Time) {
 	for _, id := range d.judge(now) {
 		d.verdicts.Add(1)
 		d.o.OnOverdue(id)
@@ -193,7 +193,7 @@ func (d *Detector) Tick(now timing.Time) {
 }
 
 // judge returns the peers that have become overdue.
-func (d *Detector) judge(now timing.Time) (overdue []object.NodeID) {
+func (d *Lateness) judge(now timing.Time) (overdue []object.NodeID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.needed != 0 {
@@ -234,7 +234,7 @@ func (d *Detector) judge(now timing.Time) (overdue []object.NodeID) {
 }
 
 // forgetLocked removes the peers that are not up and have no effect on any verdict, such as former members.
-func (d *Detector) forgetLocked(now timing.Time) {
+func (d *Lateness) forgetLocked(now timing.Time) {
 	up, peers := d.o.Witnesses(), map[object.NodeID]*peer{}
 	d.all = slices.DeleteFunc(d.all, func(p *peer) bool {
 		idle := p.since == 0 && p.open.Load() == 0 && p.handling.Load() == 0 && now > max(p.answeredAt, p.lateUntil)+gapsLast
@@ -246,7 +246,7 @@ func (d *Detector) forgetLocked(now timing.Time) {
 	d.peers.Store(&peers)
 }
 
-func (d *Detector) publish(late []verdict) {
+func (d *Lateness) publish(late []verdict) {
 	switch before := d.late.Load(); {
 	case late == nil:
 		d.late.Store(nil)
@@ -256,7 +256,7 @@ func (d *Detector) publish(late []verdict) {
 }
 
 // observe takes in what has happened on the link to a peer since the last tick.
-func (d *Detector) observe(p *peer, now timing.Time) {
+func (d *Lateness) observe(p *peer, now timing.Time) {
 	if replies := p.replies.Load(); replies != p.seen {
 		if p.overdue {
 			p.overdue, p.lateUntil = false, now+p.hold
@@ -275,7 +275,7 @@ func (d *Detector) observe(p *peer, now timing.Time) {
 }
 
 // silence returns for how long a peer has owed a reply, beyond its distance.
-func (d *Detector) silence(p *peer, now timing.Time) timing.Time {
+func (d *Lateness) silence(p *peer, now timing.Time) timing.Time {
 	if p.since == 0 {
 		return 0
 	}
@@ -283,7 +283,7 @@ func (d *Detector) silence(p *peer, now timing.Time) timing.Time {
 }
 
 // isOverdue probes a silent peer, since its requests may wait for locks, or need no reply.
-func (d *Detector) isOverdue(p *peer, now timing.Time) bool {
+func (d *Lateness) isOverdue(p *peer, now timing.Time) bool {
 	if p.since == 0 || now-p.since < leastLimit/2 {
 		return false
 	}
@@ -299,7 +299,7 @@ func (d *Detector) isOverdue(p *peer, now timing.Time) bool {
 }
 
 // usualDelay returns this node's own lag, or the median delay of the other peers if that is more.
-func (d *Detector) usualDelay(suspect *peer, now timing.Time) timing.Time {
+func (d *Lateness) usualDelay(suspect *peer, now timing.Time) timing.Time {
 	var delays []timing.Time
 	for _, p := range d.all {
 		if p != suspect && !p.overdue && (p.since != 0 || now-p.answeredAt < idleAfter) {
@@ -313,7 +313,7 @@ func (d *Detector) usualDelay(suspect *peer, now timing.Time) timing.Time {
 	return max(d.lag.read(now), delays[(len(delays)-1)/2])
 }
 
-func (d *Detector) probe(p *peer, now timing.Time) {
+func (d *Lateness) probe(p *peer, now timing.Time) {
 	if p.probedAt != 0 {
 		return
 	}
@@ -326,7 +326,7 @@ func (d *Detector) probe(p *peer, now timing.Time) {
 }
 
 // witnessed reports whether another peer has answered during a silence. If none has, it probes the nearest peer without an open probe.
-func (d *Detector) witnessed(suspect *peer, now timing.Time) bool {
+func (d *Lateness) witnessed(suspect *peer, now timing.Time) bool {
 	if slices.ContainsFunc(d.all, func(p *peer) bool { return p.answeredAt > suspect.since }) {
 		return true
 	}

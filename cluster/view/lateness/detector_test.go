@@ -18,7 +18,7 @@ const (
 
 // world is a node with the peers 1 and 2, which answer after a delay unless they are frozen.
 type world struct {
-	*Detector
+	*Lateness
 	now      timing.Time
 	delay    [3]timing.Time
 	distance [3]timing.Time
@@ -31,7 +31,7 @@ type world struct {
 
 func newWorld() *world {
 	w := &world{now: 1000 * ms}
-	w.Detector = New(Options{
+	w.Lateness = NewLateness(LatenessOptions{
 		NeedTick:  func() { w.needs++ },
 		Probe:     func(to object.NodeID) bool { w.probes++; w.owe(to); return true },
 		Witnesses: func() []object.NodeID { return []object.NodeID{1, 2} },

@@ -23,8 +23,8 @@ type Links interface {
 	TakesLong(to object.NodeID, size int, within time.Duration) bool
 }
 
-// Guard decides which work is refused, and counts it. Any goroutine may use it.
-type Guard struct {
+// OverloadGuard decides which work is refused, and counts it. Any goroutine may use it.
+type OverloadGuard struct {
 	view  *view.View
 	links Links
 
@@ -32,15 +32,19 @@ type Guard struct {
 	expired   atomic.Uint64 // requests of peers that came after their budget was used up
 }
 
-// New returns a guard of the queues of links.
-func New(v *view.View, links Links) *Guard { return &Guard{view: v, links: links} }
+// NewOverloadGuard returns a guard of the queues of links.
+func NewOverloadGuard(v *view.View, links Links) *OverloadGuard {
+	return &OverloadGuard{view: v, links: links}
+}
 
 // Counts returns how many operations were refused because of full queues, and how many requests had expired.
-func (g *Guard) Counts() (queueFull, expired uint64) { return g.queueFull.Load(), g.expired.Load() }
+func (g *OverloadGuard) Counts() (queueFull, expired uint64) {
+	return g.queueFull.Load(), g.expired.Load()
+}
 
 // QueuesFull reports whether an operation must be refused because the queues to nodes that it needs are full. Otherwise its messages
 // would be lost, and its client would get TIMEOUT.
-func (g *Guard) QueuesFull(slot object.Slot, write bool, read, writeLevel quorum.Choice) bool {
+func (g *OverloadGuard) QueuesFull(slot object.Slot, write bool, read, writeLevel quorum.Choice) bool {
 	if !g.links.Crowded(0) {
 		return false
 	}
@@ -48,7 +52,7 @@ func (g *Guard) QueuesFull(slot object.Slot, write bool, read, writeLevel quorum
 }
 
 // TooLong reports whether an operation must be refused because its bytes will not reach the nodes that it needs by its deadline.
-func (g *Guard) TooLong(r *request.Request, now timing.Time) bool {
+func (g *OverloadGuard) TooLong(r *request.Request, now timing.Time) bool {
 	if !r.Write || r.Bytes < longOperation {
 		return false
 	}
@@ -57,7 +61,7 @@ func (g *Guard) TooLong(r *request.Request, now timing.Time) bool {
 }
 
 // blocked reports, and counts, whether too many of the nodes that an operation needs cannot take its messages.
-func (g *Guard) blocked(slot object.Slot, write bool, read, writeLevel quorum.Choice, cannot func(object.NodeID) bool) bool {
+func (g *OverloadGuard) blocked(slot object.Slot, write bool, read, writeLevel quorum.Choice, cannot func(object.NodeID) bool) bool {
 	list := g.view.Ring().Lookup(ring.Slot(slot))
 	level, own := read.Level, false
 	if write {
@@ -111,7 +115,7 @@ func needed(l quorum.Level, replicas int) int {
 // A request says how long its sender waits, but its time on the way is known only as far as the clocks agree. So a request counts
 // as expired only if it is older than its budget plus the accepted drift. Many such requests arrive together after a process was
 // stopped for long. Rows that replicas are sent to store are never dropped, since they are useful even if they are late.
-func (g *Guard) Refuses(from object.NodeID, m wire.Message, present object.HLC) bool {
+func (g *OverloadGuard) Refuses(from object.NodeID, m wire.Message, present object.HLC) bool {
 	h := m.Head()
 	if wire.Expires(m) && g.isExpired(h, present) {
 		return true
@@ -126,7 +130,7 @@ func (g *Guard) Refuses(from object.NodeID, m wire.Message, present object.HLC) 
 	return true
 }
 
-func (g *Guard) isExpired(h *wire.Header, present object.HLC) bool {
+func (g *OverloadGuard) isExpired(h *wire.Header, present object.HLC) bool {
 	age := present.UnixMilli() - h.HLC.UnixMilli()
 	if h.Budget == 0 || age <= int64(h.Budget)+g.view.Clock.MaxDrift() {
 		return false
@@ -136,7 +140,7 @@ func (g *Guard) isExpired(h *wire.Header, present object.HLC) bool {
 }
 
 // Remote reports whether an operation may have to wait for another datacenter, or for a sick or late replica.
-func (g *Guard) Remote(slot object.Slot, level quorum.Level) bool {
+func (g *OverloadGuard) Remote(slot object.Slot, level quorum.Level) bool {
 	counted, healthy, sick := 0, 0, false
 	for _, m := range g.view.Ring().Lookup(ring.Slot(slot)) {
 		id := object.NodeID(m)

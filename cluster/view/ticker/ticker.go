@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// MinInterval is the shortest time between two ticks.
-	MinInterval = 4 * time.Millisecond
+	// MinTickInterval is the shortest time between two ticks.
+	MinTickInterval = 4 * time.Millisecond
 	// maxInterval is the longest time between two ticks. A standstill shows only in a tick that is late.
 	maxInterval = 100 * time.Millisecond
 )
@@ -41,11 +41,11 @@ type Ticker struct {
 	last  timing.Time // when the latest tick began
 }
 
-// New returns a ticker. dueAt returns when a partition needs its next tick, or 0 for never. It must not wait.
-func New(v *view.View, partitions int, dueAt func(partition int) timing.Time) *Ticker {
+// NewTicker returns a ticker. dueAt returns when a partition needs its next tick, or 0 for never. It must not wait.
+func NewTicker(v *view.View, partitions int, dueAt func(partition int) timing.Time) *Ticker {
 	words := (partitions + 63) / 64
 	return &Ticker{
-		view: v, dueAt: dueAt, timer: time.NewTimer(MinInterval),
+		view: v, dueAt: dueAt, timer: time.NewTimer(MinTickInterval),
 		armed: make([]atomic.Uint64, words), earliest: make([]atomic.Int64, words), notBefore: make([]atomic.Int64, partitions),
 	}
 }
@@ -86,7 +86,7 @@ func (t *Ticker) shortenRest(at timing.Time) {
 	if int64(at) >= t.restsUntil.Load() {
 		return
 	}
-	if earliest := t.last + timing.Time(MinInterval); at <= earliest {
+	if earliest := t.last + timing.Time(MinTickInterval); at <= earliest {
 		at = earliest
 		t.restsUntil.Store(0)
 	} else {
@@ -99,7 +99,7 @@ func (t *Ticker) beginRest(now timing.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.last = now
-	rest := max(sleep.UntilTick(maxInterval), MinInterval)
+	rest := max(sleep.UntilTick(maxInterval), MinTickInterval)
 	t.restsUntil.Store(int64(now) + int64(rest))
 	t.timer.Reset(rest)
 }

@@ -20,10 +20,10 @@ func TestTickerRests(t *testing.T) {
 		{"nothing is needed", nil, maxInterval},
 		{"a deadline after the rest", []time.Duration{800 * ms}, maxInterval},
 		{"the earliest need counts", []time.Duration{70 * ms, 30 * ms, 50 * ms}, 30 * ms},
-		{"a need at once", []time.Duration{30 * ms, 1, 20 * ms}, MinInterval},
+		{"a need at once", []time.Duration{30 * ms, 1, 20 * ms}, MinTickInterval},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			tk := New(view.New(view.Options{}), 128, nil)
+			tk := NewTicker(view.New(view.Options{}), 128, nil)
 			tk.beginRest(tk.view.Time())
 			for i, at := range c.needs {
 				tk.Arm(63+i, timing.Time(at))
@@ -43,7 +43,7 @@ func TestTickerVisitsOnlyTimers(t *testing.T) { synctest.Test(t, testTickerVisit
 func testTickerVisitsOnlyTimers(t *testing.T) {
 	var timers [128]timing.Time
 	read := false
-	tk := New(view.New(view.Options{}), len(timers), func(i int) timing.Time { read = true; return timers[i] })
+	tk := NewTicker(view.New(view.Options{}), len(timers), func(i int) timing.Time { read = true; return timers[i] })
 	at := 50 * timing.Millisecond
 	tk.Arm(70, at)
 	for _, c := range []struct {
@@ -65,7 +65,7 @@ func testTickerVisitsOnlyTimers(t *testing.T) {
 func TestDistantTimerOfANeighbourIsNotRead(t *testing.T) {
 	timers := []timing.Time{10, 1000}
 	var reads, steps [2]int
-	tk := New(view.New(view.Options{}), len(timers), func(i int) timing.Time { reads[i]++; return timers[i] })
+	tk := NewTicker(view.New(view.Options{}), len(timers), func(i int) timing.Time { reads[i]++; return timers[i] })
 	step := func(i int) { steps[i], timers[i] = steps[i]+1, 0 }
 	tk.Arm(0, timers[0])
 	tk.Arm(1, timers[1])

@@ -18,8 +18,8 @@ import (
 	"github.com/rondokv/rondo/internal/stdx/sleep"
 )
 
-// Options connect a Monitor to its node. Only Lacks may block.
-type Options struct {
+// MonitorOptions connect a Monitor to its node. Only Lacks may block.
+type MonitorOptions struct {
 	View *view.View
 	Asks *ask.Exchange
 	Log  *slog.Logger
@@ -40,7 +40,7 @@ type Options struct {
 
 // Monitor judges its node once in each sickness.Interval.
 type Monitor struct {
-	o        Options
+	o        MonitorOptions
 	detector sickness.Detector
 	peers    poller
 	recent   atomic.Pointer[sickness.Vitals] // for peers
@@ -50,8 +50,8 @@ type Monitor struct {
 // period of a CPU quota, and then is never late.
 const meanNap = 125 * time.Millisecond
 
-// New returns a monitor, and registers its answers to peers.
-func New(o Options) *Monitor {
+// NewMonitor returns a monitor, and registers its answers to peers.
+func NewMonitor(o MonitorOptions) *Monitor {
 	if o.CPUTime == nil {
 		o.CPUTime = cores.CPUTime
 	}
@@ -79,7 +79,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		var s sickness.Sample
 		if m.o.View.Alone() {
 			m.detector = sickness.Detector{}
-			_ = sleep.For(ctx, sickness.Interval)
+			_ = sleep.Sleep(ctx, sickness.Interval)
 		} else {
 			s = m.sample(ctx)
 			m.detector.Step(s)
@@ -102,7 +102,7 @@ func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 	}
 	s.Vitals = sickness.Vitals{Full: m.o.Writable() != nil, Sync: m.o.Sync(), Log: m.o.LogWrite(), Lag: late / naps, Tier: m.tier()}
 	used, _ := m.o.CPUTime()
-	s.Queue, s.CPU = queued/naps, float64(used-before)/float64(max(1, time.Since(began)))/float64(cores.Limit())
+	s.Queue, s.CPU = queued/naps, float64(used-before)/float64(max(1, time.Since(began)))/float64(cores.LimitCores())
 	if state := m.detector.State(); state.Sick() || s.Suspicious() {
 		m.o.Probe()
 		s.Peers = m.peers.vitals(s.Tier == sickness.TierDown)
@@ -141,7 +141,7 @@ func yield() time.Duration {
 // nap returns how much longer than d it has taken.
 func nap(ctx context.Context, d time.Duration) (late time.Duration) {
 	due := time.Now().Add(d)
-	if sleep.For(ctx, d) != nil {
+	if sleep.Sleep(ctx, d) != nil {
 		return 0
 	}
 	return time.Since(due)

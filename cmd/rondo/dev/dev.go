@@ -229,7 +229,7 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	for _, n := range c.Nodes {
 		founders = append(founders, n.Gossip)
 	}
-	memory := memshare.Flags(c.Dir, len(c.Nodes))
+	memory := memshare.SharedMemoryFlags(c.Dir, len(c.Nodes))
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		n.Command = []string{self, "server",

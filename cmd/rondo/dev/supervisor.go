@@ -109,7 +109,7 @@ func readLines(ctx context.Context, in io.Reader, lines chan<- string) {
 		if !errors.Is(scanner.Err(), syscall.EIO) {
 			return
 		}
-		if err := sleep.For(ctx, time.Second); err != nil {
+		if err := sleep.Sleep(ctx, time.Second); err != nil {
 			return
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 const mount = "/sys/fs/cgroup"
 
-// Own returns the directory of this process's group for a controller, such as "cpu". unified means version 2.
-func Own(controller string) (dir string, unified bool, err error) {
+// OwnCgroup returns the directory of this process's group for a controller, such as "cpu". unified means version 2.
+func OwnCgroup(controller string) (dir string, unified bool, err error) {
 	base, group := find(os.DirFS("/"), controller)
 	if base == "" {
 		return "", false, fmt.Errorf("the process has no %s cgroup", controller)
@@ -21,21 +21,21 @@ func Own(controller string) (dir string, unified bool, err error) {
 	return filepath.Join(base, group), base == mount, nil
 }
 
-// Memory is a group with a memory limit that includes the page cache. Its processes do not swap.
-type Memory struct{ dir string }
+// MemoryCgroup is a group with a memory limit that includes the page cache. Its processes do not swap.
+type MemoryCgroup struct{ dir string }
 
-// CheckMemory returns an error if this process cannot create a Memory.
-func CheckMemory() error {
-	m, err := NewMemory(1 << 30)
+// CheckMemoryCgroup returns an error if this process cannot create a Memory.
+func CheckMemoryCgroup() error {
+	m, err := NewMemoryCgroup(1 << 30)
 	if err != nil {
 		return fmt.Errorf("limiting the page cache needs Linux, root and a writable memory cgroup in %s: %w", mount, err)
 	}
 	return m.Remove()
 }
 
-// NewMemory creates a group. The caller must call Remove.
-func NewMemory(bytes int64) (*Memory, error) {
-	parent, unified, err := Own("memory")
+// NewMemoryCgroup creates a group. The caller must call Remove.
+func NewMemoryCgroup(bytes int64) (*MemoryCgroup, error) {
+	parent, unified, err := OwnCgroup("memory")
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func NewMemory(bytes int64) (*Memory, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a cgroup: %w", err)
 	}
-	m := &Memory{dir}
+	m := &MemoryCgroup{dir}
 	err = m.set(swap, 0)
 	if err == nil || errors.Is(err, fs.ErrNotExist) { // a kernel without swap lacks the file
 		err = m.set(limit, bytes)
@@ -62,7 +62,7 @@ func NewMemory(bytes int64) (*Memory, error) {
 }
 
 // set never creates the file, so it fails in a directory that is no cgroup.
-func (m *Memory) set(name string, value int64) error {
+func (m *MemoryCgroup) set(name string, value int64) error {
 	f, err := os.OpenFile(filepath.Join(m.dir, name), os.O_WRONLY, 0)
 	if err != nil {
 		return err
@@ -72,9 +72,9 @@ func (m *Memory) set(name string, value int64) error {
 }
 
 // Command returns a command that enters the group before its program starts, because a server sizes its caches at the start.
-func (m *Memory) Command(argv ...string) *exec.Cmd {
+func (m *MemoryCgroup) Command(argv ...string) *exec.Cmd {
 	return exec.Command("/bin/sh", append([]string{"-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(m.dir, "cgroup.procs")}, argv...)...)
 }
 
 // Remove deletes the group. REQUIRES: its processes have exited.
-func (m *Memory) Remove() error { return os.Remove(m.dir) }
+func (m *MemoryCgroup) Remove() error { return os.Remove(m.dir) }

@@ -22,9 +22,9 @@ func find(root fs.FS, controller string) (base, group string) {
 	return base, group
 }
 
-// Dirs returns the directories in root whose limits apply to this process: its own group, and then each ancestor.
+// CgroupDirs returns the directories in root whose limits apply to this process: its own group, and then each ancestor.
 // In a container, only the last directory may exist.
-func Dirs(root fs.FS, controller string) (dirs []string) {
+func CgroupDirs(root fs.FS, controller string) (dirs []string) {
 	base, group := find(root, controller)
 	if base == "" {
 		return nil
@@ -40,7 +40,7 @@ func Dirs(root fs.FS, controller string) (dirs []string) {
 // CPULimit returns the lowest CPU limit of this process, and the directory of the outermost group with that limit.
 // It returns 0 cores if there is no limit.
 func CPULimit(root fs.FS) (cores float64, group string) {
-	for _, dir := range Dirs(root, "cpu") {
+	for _, dir := range CgroupDirs(root, "cpu") {
 		text := read(root, dir+"/cpu.max")
 		if text == "" {
 			text = read(root, dir+"/cpu.cfs_quota_us") + " " + read(root, dir+"/cpu.cfs_period_us")

@@ -24,8 +24,8 @@ type scheduler struct {
 //lint:global a process has one scheduler
 var process scheduler
 
-// UseAll gives the process all its cores for at least a second. Call it before or during work that would keep other clients waiting.
-func UseAll() {
+// UseAllCores gives the process all its cores for at least a second. Call it before or during work that would keep other clients waiting.
+func UseAllCores() {
 	if !process.longWork.Load() {
 		process.longWork.Store(true)
 	}
@@ -34,9 +34,9 @@ func UseAll() {
 	}
 }
 
-// Govern adapts GOMAXPROCS to the load until ctx ends, or until the process has the cores of a large node. A switch stops all cores, and
+// GovernCores adapts GOMAXPROCS to the load until ctx ends, or until the process has the cores of a large node. A switch stops all cores, and
 // one core would be too small a part of such a node. REQUIRES: nothing else sets GOMAXPROCS, not even the environment.
-func Govern(ctx context.Context) {
+func GovernCores(ctx context.Context) {
 	used, known := CPUTime()
 	if !known {
 		return
@@ -46,7 +46,7 @@ func Govern(ctx context.Context) {
 	pause := p.interval()
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
-	for began := time.Now(); !sizing.Large(Limit()); {
+	for began := time.Now(); !sizing.Large(LimitCores()); {
 		select {
 		case <-ctx.Done():
 			return

@@ -56,15 +56,15 @@ func onOneCore(t *testing.T) (all int) {
 	}
 	process.longWork.Store(false)
 	process.use(true)
-	if got := runtime.GOMAXPROCS(0); got != 1 || Limit() != all {
-		t.Fatalf("%d cores are in use and the limit is %d, want 1 and %d", got, Limit(), all)
+	if got := runtime.GOMAXPROCS(0); got != 1 || LimitCores() != all {
+		t.Fatalf("%d cores are in use and the limit is %d, want 1 and %d", got, LimitCores(), all)
 	}
 	return all
 }
 
 func TestLongWorkGetsAllCoresAtOnce(t *testing.T) {
 	all := onOneCore(t)
-	UseAll()
+	UseAllCores()
 	process.use(true) // by a sample from before the call
 	if got := runtime.GOMAXPROCS(0); got != all {
 		t.Errorf("%d cores are in use, want %d", got, all)
@@ -75,7 +75,7 @@ func TestGovernLeavesAllCores(t *testing.T) {
 	all := onOneCore(t)
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { Govern(ctx) })
+	running.Go(func() { GovernCores(ctx) })
 	stop()
 	running.Wait()
 	if got := runtime.GOMAXPROCS(0); got != all {

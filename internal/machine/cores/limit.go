@@ -25,8 +25,8 @@ func readQuota(root fs.FS) *quota {
 	return &quota{cores, "/" + group, time.Now()}
 }
 
-// Limit returns how many cores the process may use. Ask it in place of runtime.GOMAXPROCS, which follows the load.
-func Limit() int { return process.currentQuota().limit(process.procs()) }
+// LimitCores returns how many cores the process may use. Ask it in place of runtime.GOMAXPROCS, which follows the load.
+func LimitCores() int { return process.currentQuota().limit(process.procs()) }
 
 // Share is Limit without rounding. If a control group sets the limit, group is its directory.
 func Share() (cores float64, group string) { return process.currentQuota().share(process.procs()) }

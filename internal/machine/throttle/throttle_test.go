@@ -9,7 +9,7 @@ import (
 func TestDeleteThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const reserve = 100 * shares
-		var throttle Deletes
+		var throttle DeleteThrottle
 		for range 2 {
 			throttle.Add(99, reserve)
 			if throttle.Delays() {
@@ -19,14 +19,14 @@ func TestDeleteThrottle(t *testing.T) {
 			if !throttle.Delays() {
 				t.Error("deletes do not wait after they have used their share")
 			}
-			<-time.After(Longest)
+			<-time.After(LongestDeleteDelay)
 		}
 	})
 }
 
 func TestDelayIsRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var delay Delay
+		var delay DeleteDelay
 		for range 3 {
 			delay.Set(3 * time.Second)
 			<-time.After(2 * time.Second)

@@ -13,19 +13,19 @@ var ErrHangs = errors.New("the file system does not answer: check its mount")
 // grace lets a healthy call notice the end of its context, and clean up.
 const grace = 250 * time.Millisecond
 
-// Gate refuses calls while too many abandoned calls still hang. A nil Gate refuses none.
-type Gate struct {
+// DetachGate refuses calls while too many abandoned calls still hang. A nil Gate refuses none.
+type DetachGate struct {
 	Spare int32 // how many calls may hang before the next call is refused
 
 	hanging atomic.Int32
 }
 
-// Get returns the result of call. If ctx ends first, it returns the cause of that shortly afterwards.
-func Get[T any](ctx context.Context, g *Gate, call func() (T, error)) (T, error) {
+// DetachValue returns the result of call. If ctx ends first, it returns the cause of that shortly afterwards.
+func DetachValue[T any](ctx context.Context, g *DetachGate, call func() (T, error)) (T, error) {
 	var none, value T
 	var err error
 	if g == nil {
-		g = new(Gate)
+		g = new(DetachGate)
 	}
 	if g.hanging.Load() > g.Spare {
 		return none, ErrHangs
@@ -63,15 +63,15 @@ type lateError struct{}
 func (lateError) Error() string   { return ErrHangs.Error() }
 func (lateError) Unwrap() []error { return []error{ErrHangs, context.DeadlineExceeded} }
 
-// Do is Get for a call without a value.
-func Do(ctx context.Context, g *Gate, call func() error) error {
-	_, err := Get(ctx, g, func() (struct{}, error) { return struct{}{}, call() })
+// Detach is Get for a call without a value.
+func Detach(ctx context.Context, g *DetachGate, call func() error) error {
+	_, err := DetachValue(ctx, g, func() (struct{}, error) { return struct{}{}, call() })
 	return err
 }
 
-// Within is Get with a time limit in place of a context.
-func Within[T any](limit time.Duration, g *Gate, call func() (T, error)) (T, error) {
+// DetachWithin is Get with a time limit in place of a context.
+func DetachWithin[T any](limit time.Duration, g *DetachGate, call func() (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	return Get(ctx, g, call)
+	return DetachValue(ctx, g, call)
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Lookup returns the addresses of a host, with IPv4 first. Give it a ctx without a short deadline, since the resolver has its own limits.
-func Lookup(ctx context.Context, host string) ([]netip.Addr, error) {
+// LookupHost returns the addresses of a host, with IPv4 first. Give it a ctx without a short deadline, since the resolver has its own limits.
+func LookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	for i, ip := range ips {
 		ips[i] = ip.Unmap()
@@ -26,13 +26,13 @@ type Dialer struct {
 	err  error // of the lookup
 }
 
-// Prepare looks up the host of addr, which is host:port. DialContext reports a failure.
-func Prepare(ctx context.Context, addr string) Dialer {
+// NewDialer looks up the host of addr, which is host:port. DialContext reports a failure.
+func NewDialer(ctx context.Context, addr string) Dialer {
 	host, _, _ := net.SplitHostPort(addr)
 	if _, err := netip.ParseAddr(host); err == nil || host == "" {
 		return Dialer{}
 	}
-	ips, err := Lookup(ctx, host)
+	ips, err := LookupHost(ctx, host)
 	return Dialer{host, ips, err}
 }
 
@@ -63,9 +63,9 @@ func (d Dialer) DialContext(ctx context.Context, network, addr string) (net.Conn
 	return nil, first
 }
 
-// Within opens a TCP connection. The limit begins after the lookup.
-func Within(ctx context.Context, addr string, limit time.Duration) (net.Conn, error) {
-	d := Prepare(ctx, addr)
+// DialWithin opens a TCP connection. The limit begins after the lookup.
+func DialWithin(ctx context.Context, addr string, limit time.Duration) (net.Conn, error) {
+	d := NewDialer(ctx, addr)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return d.DialContext(ctx, "tcp", addr)

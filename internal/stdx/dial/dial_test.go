@@ -26,7 +26,7 @@ func TestPreparedHostNeedsNoLookup(t *testing.T) {
 }
 
 func TestFailedLookupIsTheErrorOfTheDial(t *testing.T) {
-	if _, err := Within(t.Context(), "no..name:1", leastTry); !errors.As(err, new(*net.DNSError)) {
+	if _, err := DialWithin(t.Context(), "no..name:1", leastTry); !errors.As(err, new(*net.DNSError)) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -16,8 +16,8 @@ const (
 	maxKinds = 1024
 )
 
-// Handler is a slog.Handler with a rate limit. The handlers that are derived from it share the limit.
-type Handler struct {
+// Limiter is a slog.Handler with a rate limit. The handlers that are derived from it share the limit.
+type Limiter struct {
 	next slog.Handler
 	*limiter
 }
@@ -42,37 +42,37 @@ type tally struct {
 	handler       slog.Handler // of last
 }
 
-// New returns a handler that passes lines on to next. The caller must close it.
-func New(next slog.Handler) *Handler {
+// NewLimiter returns a handler that passes lines on to next. The caller must close it.
+func NewLimiter(next slog.Handler) *Limiter {
 	ctx, stop := context.WithCancel(context.Background())
 	l := &limiter{stop: stop, kinds: map[kind]*tally{}}
 	l.done.Go(func() { l.run(ctx) })
-	return &Handler{next, l}
+	return &Limiter{next, l}
 }
 
 // Close reports the lines that were left out since the last report.
-func (h *Handler) Close() {
+func (h *Limiter) Close() {
 	h.stop()
 	h.done.Wait()
 }
 
 // Enabled implements slog.Handler.
-func (h *Handler) Enabled(ctx context.Context, level slog.Level) bool {
+func (h *Limiter) Enabled(ctx context.Context, level slog.Level) bool {
 	return h.next.Enabled(ctx, level)
 }
 
 // WithAttrs implements slog.Handler.
-func (h *Handler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return &Handler{h.next.WithAttrs(attrs), h.limiter}
+func (h *Limiter) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return &Limiter{h.next.WithAttrs(attrs), h.limiter}
 }
 
 // WithGroup implements slog.Handler.
-func (h *Handler) WithGroup(name string) slog.Handler {
-	return &Handler{h.next.WithGroup(name), h.limiter}
+func (h *Limiter) WithGroup(name string) slog.Handler {
+	return &Limiter{h.next.WithGroup(name), h.limiter}
 }
 
 // Handle implements slog.Handler.
-func (h *Handler) Handle(ctx context.Context, r slog.Record) error {
+func (h *Limiter) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelInfo {
 		return h.next.Handle(ctx, r)
 	}

@@ -32,7 +32,7 @@ func (l lines) expect(t *testing.T, count int, end string) {
 func TestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := make(lines, 10000)
-		h := New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		h := NewLimiter(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		log := slog.New(h)
 		flood := func(level slog.Level, count int) {
 			for i := range count {

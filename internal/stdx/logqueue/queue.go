@@ -29,8 +29,10 @@ type Queue struct {
 	closed  bool
 }
 
-// New returns a Queue in front of out. note returns the line that stands for a number of dropped lines.
-func New(out io.Writer, note func(dropped int) []byte) *Queue { return &Queue{out: out, note: note} }
+// NewQueue returns a Queue in front of out. note returns the line that stands for a number of dropped lines.
+func NewQueue(out io.Writer, note func(dropped int) []byte) *Queue {
+	return &Queue{out: out, note: note}
+}
 
 // Write queues a copy of a line. It never fails.
 func (q *Queue) Write(line []byte) (int, error) {

@@ -34,7 +34,7 @@ func (r *reader) got() []string {
 
 func newQueue() (*Queue, *reader) {
 	r := &reader{open: make(chan struct{})}
-	return New(r, func(n int) []byte { return fmt.Appendf(nil, "dropped %d", n) }), r
+	return NewQueue(r, func(n int) []byte { return fmt.Appendf(nil, "dropped %d", n) }), r
 }
 
 func TestBlockedReaderLosesTheOldestLines(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 func TestHoldersTakeTurnsInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var m Mutex
+		var m LongMutex
 		var holders sync.WaitGroup
 		began := time.Now()
 		for range 3 {

@@ -53,8 +53,8 @@ func (e *entry) check() error {
 	return nil // other errors do not say where the path leads
 }
 
-// Open opens an existing directory.
-func Open(name string) (*Dir, error) {
+// OpenDir opens an existing directory.
+func OpenDir(name string) (*Dir, error) {
 	path, err := filepath.Abs(name)
 	if err != nil {
 		return nil, err

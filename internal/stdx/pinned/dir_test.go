@@ -14,7 +14,7 @@ func create(name string) error { return os.WriteFile(name, nil, 0o600) }
 func openNew(t *testing.T, name string) *Dir {
 	t.Helper()
 	mkdirErr := os.Mkdir(name, 0o700)
-	d, err := Open(name)
+	d, err := OpenDir(name)
 	if err := errors.Join(mkdirErr, err); err != nil {
 		t.Fatal(err)
 	}

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Patience is how long Get waits for new figures.
-const Patience = 500 * time.Millisecond
+// RecentPatience is how long Get waits for new figures.
+const RecentPatience = 500 * time.Millisecond
 
-// Value is the latest result of a function that may block. At most one call of that function is under way. The zero Value is ready.
-type Value[T any] struct {
+// Recent is the latest result of a function that may block. At most one call of that function is under way. The zero Value is ready.
+type Recent[T any] struct {
 	mu    sync.Mutex
 	last  T
 	calls uint64        // begun so far
@@ -19,7 +19,7 @@ type Value[T any] struct {
 
 // Get returns the result of a call of gather that began after Get did. If that takes longer than Patience, it returns the previous result
 // or the zero value, and false. While a call is overdue, Get does not wait at all. Results are shared, so do not change them.
-func (v *Value[T]) Get(gather func() T) (value T, fresh bool) {
+func (v *Recent[T]) Get(gather func() T) (value T, fresh bool) {
 	began := time.Now()
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -28,7 +28,7 @@ func (v *Value[T]) Get(gather func() T) (value T, fresh bool) {
 			v.beginLocked(gather)
 		}
 		call, done := v.calls, v.done
-		timer := time.NewTimer(Patience - max(time.Since(began), time.Since(v.began)))
+		timer := time.NewTimer(RecentPatience - max(time.Since(began), time.Since(v.began)))
 		v.mu.Unlock()
 		select {
 		case <-done:
@@ -44,7 +44,7 @@ func (v *Value[T]) Get(gather func() T) (value T, fresh bool) {
 	return v.last, true
 }
 
-func (v *Value[T]) beginLocked(gather func() T) {
+func (v *Recent[T]) beginLocked(gather func() T) {
 	done := make(chan struct{})
 	v.calls, v.began, v.done = v.calls+1, time.Now(), done
 	go func() {
@@ -57,7 +57,7 @@ func (v *Value[T]) beginLocked(gather func() T) {
 }
 
 // Wait returns when the call under way has ended. The owner calls it before it closes what gather reads.
-func (v *Value[T]) Wait() {
+func (v *Recent[T]) Wait() {
 	v.mu.Lock()
 	done := v.done
 	v.mu.Unlock()

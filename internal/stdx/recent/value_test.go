@@ -9,7 +9,7 @@ import (
 
 func TestValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var v Value[int64]
+		var v Recent[int64]
 		var calls atomic.Int64
 		get := func(takes time.Duration) (int64, bool) {
 			return v.Get(func() int64 {
@@ -25,11 +25,11 @@ func TestValue(t *testing.T) {
 			}
 		}
 		want("a quick call", 0, 1, true, 0)
-		want("a call that hangs", time.Hour, 1, false, Patience)
+		want("a call that hangs", time.Hour, 1, false, RecentPatience)
 		want("while it hangs", 0, 1, false, 0)
 		v.Wait()
-		go get(Patience / 2)
+		go get(RecentPatience / 2)
 		synctest.Wait()
-		want("behind an earlier call", 0, 4, true, Patience/2)
+		want("behind an earlier call", 0, 4, true, RecentPatience/2)
 	})
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// For waits for d. If ctx ends first, it returns the error of ctx.
-func For(ctx context.Context, d time.Duration) error {
+// Sleep waits for d. If ctx ends first, it returns the error of ctx.
+func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

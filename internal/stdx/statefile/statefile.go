@@ -26,8 +26,8 @@ func SyncDirIn[D interface {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// Write replaces a file with a value as JSON.
-func Write(path string, value any) error {
+// WriteJSON replaces a file with a value as JSON.
+func WriteJSON(path string, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return err
@@ -35,8 +35,8 @@ func Write(path string, value any) error {
 	return Replace(path, text)
 }
 
-// Read reads what Write wrote. A missing file is no error.
-func Read(path string, value any) (found bool, err error) {
+// ReadJSON reads what Write wrote. A missing file is no error.
+func ReadJSON(path string, value any) (found bool, err error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
