@@ -15,7 +15,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 const (
@@ -97,7 +97,7 @@ func (m *Manifest) Write(dir string) error {
 	if err != nil {
 		return err
 	}
-	return statefile.Replace(filepath.Join(dir, manifestName), b)
+	return disk.Replace(filepath.Join(dir, manifestName), b)
 }
 
 // ErrBackup is what errors.Is finds where a directory is no usable backup. The text says why, and what to do.

@@ -20,7 +20,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/tier"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // Restoring is a data directory that is being made of a backup.
@@ -262,7 +262,7 @@ func (r *Restoring) fetch(ctx context.Context, m *Manifest, overflow *Overflow) 
 		}
 		return sum, err
 	})
-	return errors.Join(err, statefile.SyncDir(to), statefile.SyncDir(r.Dir))
+	return errors.Join(err, disk.SyncDir(to), disk.SyncDir(r.Dir))
 }
 
 // placeDownloaded is like place, for a file that the download may have replaced by a stub.

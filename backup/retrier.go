@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/engine/tier"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -23,7 +23,7 @@ func (r *retrier) do(ctx context.Context, transfer func() error) error {
 	again := func(err error, failingFor time.Duration) bool {
 		return errors.Is(err, tier.ErrUnreachable) && failingFor < r.patience()
 	}
-	err := sleep.Retry{First: 150 * time.Millisecond, Longest: 3 * time.Second, While: again}.Do(ctx, transfer)
+	err := stdx.Retry{First: 150 * time.Millisecond, Longest: 3 * time.Second, While: again}.Do(ctx, transfer)
 	if err == nil {
 		r.succeeded.Store(true)
 	}

@@ -11,8 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/tier"
-	"github.com/rondokv/rondo/internal/stdx/pinned"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // Standby restores a backup beside the store of a running node, so that the node can switch to it by a restart.
@@ -27,7 +26,7 @@ type Standby struct {
 	Dir  string     // the data directory
 	Tier *tier.Tier // of the running store, for Prepare and Choose; may be nil
 	// Pinned is Dir as the running store has opened it; may be nil.
-	Pinned *pinned.Dir
+	Pinned *disk.Dir
 }
 
 // inside calls do with a Standby whose Dir leads to the pinned directory.
@@ -86,7 +85,7 @@ func (s Standby) build(fill func(dir string) error) (err error) {
 		return err
 	}
 	backups := filepath.Dir(s.path(""))
-	return errors.Join(s.rename(stageBuilding, stageReady), statefile.SyncDir(backups), statefile.SyncDir(s.Dir))
+	return errors.Join(s.rename(stageBuilding, stageReady), disk.SyncDir(backups), disk.SyncDir(s.Dir))
 }
 
 // Choose makes the next start switch to the prepared store.
@@ -104,7 +103,7 @@ func (s Standby) Switch() (_ bool, err error) {
 	if _, err := os.Stat(s.path(stageChosen)); err != nil {
 		return false, nil // engine.Open explains a directory that cannot be read
 	}
-	dir, err := pinned.OpenDir(s.Dir)
+	dir, err := disk.OpenDir(s.Dir)
 	if err != nil {
 		return false, err
 	}
@@ -152,5 +151,5 @@ func (s Standby) rename(from, to string) error {
 	if err := os.Rename(s.path(from), s.path(to)); err != nil {
 		return err
 	}
-	return statefile.SyncDir(s.path(""))
+	return disk.SyncDir(s.path(""))
 }

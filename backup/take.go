@@ -18,7 +18,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 var goodName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$`)
@@ -120,7 +120,7 @@ func (t *Taking) take(ctx context.Context, store *engine.Store, copied func(*fou
 	if t.Staged {
 		err = known.write(t.Dir)
 	} else if rows != Rows(dir) {
-		err = errors.Join(os.Rename(rows, Rows(dir)), statefile.SyncDir(Staging(t.Dir)), statefile.SyncDir(dir))
+		err = errors.Join(os.Rename(rows, Rows(dir)), disk.SyncDir(Staging(t.Dir)), disk.SyncDir(dir))
 	}
 	if err != nil {
 		return nil, err
@@ -293,10 +293,10 @@ func tableVersion(info fs.FileInfo) string {
 // readChecksums returns no checksums if the file is missing, damaged, or of another node.
 func readChecksums(dir string, node object.NodeID) *checksums {
 	c := new(checksums)
-	if _, err := statefile.ReadJSON(Where(dir, checksumsName), c); err != nil || c.Node != node {
+	if _, err := disk.ReadJSON(Where(dir, checksumsName), c); err != nil || c.Node != node {
 		return &checksums{Node: node}
 	}
 	return c
 }
 
-func (c *checksums) write(dir string) error { return statefile.WriteJSON(Where(dir, checksumsName), c) }
+func (c *checksums) write(dir string) error { return disk.WriteJSON(Where(dir, checksumsName), c) }

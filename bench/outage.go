@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // OutageOptions describe a run in which a node dies. Start from DefaultOutageOptions.
@@ -118,11 +118,11 @@ func measureOutage(ctx context.Context, o OutageOptions, work string) (r OutageR
 // killAndRevive kills the last node and starts it again, each in its time.
 func (s *system) killAndRevive(ctx context.Context, o OutageOptions) error {
 	begin, victim := time.Now(), s.nodes[len(s.nodes)-1]
-	if err := sleep.Sleep(ctx, o.Killed); err != nil {
+	if err := stdx.Sleep(ctx, o.Killed); err != nil {
 		return err
 	}
 	victim.Kill()
-	if err := sleep.Sleep(ctx, o.Started-time.Since(begin)); err != nil {
+	if err := stdx.Sleep(ctx, o.Started-time.Since(begin)); err != nil {
 		return err
 	}
 	return victim.explain("start again a node of", victim.launch())

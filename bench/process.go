@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/internal/machine/cgroup"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/internal/proc"
 )
 
@@ -91,9 +91,9 @@ type process struct {
 	dir           string // of its data
 	workDir       string // empty: that of this program
 	logPath       string
-	core          int                  // -1: not pinned
-	memory        int64                // limit in bytes, including the page cache; 0: none
-	group         *cgroup.MemoryCgroup // enforces that limit from launch until stop
+	core          int                   // -1: not pinned
+	memory        int64                 // limit in bytes, including the page cache; 0: none
+	group         *machine.MemoryCgroup // enforces that limit from launch until stop
 }
 
 func (p *process) addr() string { return hostPort(nodeHost, p.port) }
@@ -140,7 +140,7 @@ func (p *process) launch() error {
 		if err := p.removeGroup(); err != nil {
 			return err
 		}
-		if p.group, err = cgroup.NewMemoryCgroup(p.memory); err != nil {
+		if p.group, err = machine.NewMemoryCgroup(p.memory); err != nil {
 			return err
 		}
 		cmd = p.group.Command(cmd.Args...)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/bench/delay"
-	"github.com/rondokv/rondo/conf/memshare"
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/proc"
 )
 
@@ -120,7 +120,7 @@ type rondoCluster struct {
 
 // startRondo starts a cluster whose nodes together use as much memory as a single node would.
 func startRondo(ctx context.Context, o ClusterOptions, name, path, dir string) (*system, error) {
-	args := append(memshare.SharedMemoryFlags(dir, o.Nodes), o.RondoArgs...)
+	args := append(conf.SharedMemoryFlags(dir, o.Nodes), o.RondoArgs...)
 	return rondoCluster{name: name, path: path, nodes: o.Nodes, args: args}.start(ctx, dir)
 }
 

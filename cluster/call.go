@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/view/ticker"
+	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -40,12 +40,12 @@ type Call struct {
 	machine     operation.Machine // runs the tries
 	node        *Node
 	part        *partition
-	tier        *tierWait     // nil without a storage tier
-	stored      []stored      // batches of Start that Finish waits for
-	pending     bool          // Start left it unfinished: it waits for other nodes
-	several     bool          // begun on a ring of several nodes, where the Deadline is kept
-	coreRequest *coreRequest  // for the core of such a ring; nil: the next operation makes it
-	latch       *ticker.Latch // nil until the call has been the first of a wait
+	tier        *tierWait    // nil without a storage tier
+	stored      []stored     // batches of Start that Finish waits for
+	pending     bool         // Start left it unfinished: it waits for other nodes
+	several     bool         // begun on a ring of several nodes, where the Deadline is kept
+	coreRequest *coreRequest // for the core of such a ring; nil: the next operation makes it
+	latch       *view.Latch  // nil until the call has been the first of a wait
 }
 
 // Pending reports whether a call that was started waits for other nodes. The next operation of the same connection on the
@@ -283,12 +283,12 @@ func (*callHost) Sleep(t timing.Time) { time.Sleep(time.Duration(t)) }
 // durable, however long the disk takes. A call whose deadline has passed returns and leaves its core request behind.
 type coreRequest struct {
 	// waiter is nil, the latch of a waiting goroutine, or alreadyWoken. It is one word, since the call may be reused as soon as it is woken.
-	waiter atomic.Pointer[ticker.Latch]
+	waiter atomic.Pointer[view.Latch]
 	request.Request
 }
 
 // alreadyWoken is only an address.
-var alreadyWoken = new(ticker.Latch)
+var alreadyWoken = new(view.Latch)
 
 // wake notifies Finish that the core has finished the call. It does not wait.
 func (e *coreRequest) wake() {
@@ -318,7 +318,7 @@ func (c *Call) inCore() bool {
 
 // awaitCores waits until no call is inCore, or until margin before the earliest deadline.
 func awaitCores(calls []*Call, margin timing.Time, now func() timing.Time) {
-	var l *ticker.Latch
+	var l *view.Latch
 	var deadline timing.Time
 	for _, c := range calls {
 		if !c.inCore() {
@@ -344,9 +344,9 @@ func awaitCores(calls []*Call, margin timing.Time, now func() timing.Time) {
 	}
 }
 
-func (c *Call) ownLatch() *ticker.Latch {
+func (c *Call) ownLatch() *view.Latch {
 	if c.latch == nil {
-		c.latch = ticker.NewLatch()
+		c.latch = view.NewLatch()
 	}
 	return c.latch
 }

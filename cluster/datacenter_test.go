@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view"
-	"github.com/rondokv/rondo/cluster/view/overload"
+	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -87,8 +87,8 @@ func TestFullQueuesToAnotherDatacenter(t *testing.T) {
 	r := eastAndWest(t)
 	v := view.New(view.Options{ID: 1, Alive: func(object.NodeID) bool { return true }})
 	v.Switch(r)
-	far := overload.NewOverloadGuard(v, filtered{nobody{}, inWest})
-	near := overload.NewOverloadGuard(v, filtered{nobody{}, func(id object.NodeID) bool { return !inWest(id) }})
+	far := health.NewOverloadGuard(v, filtered{nobody{}, inWest})
+	near := health.NewOverloadGuard(v, filtered{nobody{}, func(id object.NodeID) bool { return !inWest(id) }})
 	local, global := quorum.Choice{Level: quorum.LocalQuorum}, quorum.Choice{Level: quorum.Quorum}
 	for _, m := range r.Members() {
 		slot := slotOf(keyWithPrimary(r, m.ID))

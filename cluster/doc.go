@@ -33,17 +33,15 @@
 // Node assembles its parts and runs operations. A part has its own state, and gets only the parts that it uses (NewNode):
 //
 //	part                 job
-//	internal/view        the ring in force, the clocks, and which members are reachable. Most other parts read it
-//	internal/operation   decides how long an operation waits, and when it runs again
-//	internal/expiry      removes expired keys and fields, and purges rows that no longer show
-//	internal/keycount    keeps the key counts and the expiry index in step with the rows
-//	internal/readahead   waits for the disk before a partition is locked
-//	internal/multislot   runs commands over several slots at the client's node
-//	internal/ticker      runs the partitions' timers, and notices a standstill
-//	internal/timekeeper  keeps the clock at the cluster's time, and raises its durable ceiling
-//	internal/busy        knows which nodes run a large step
-//	internal/overload    refuses work that could only time out
-//	internal/waitlist    queues the clients that block on a key
+//	view                 the ring in force, the clocks, and which members are reachable. Most other parts read it. Its Ticker runs the timers
+//	view/timekeeper      keeps the clock at the cluster's time, and raises its durable ceiling
+//	view/health          knows which nodes are late or busy, and refuses work that could only time out
+//	operation            decides how long an operation waits, and when it runs again
+//	operation/multislot  runs commands over several slots at the client's node
+//	operation/waitlist   queues the clients that block on a key
+//	keyspace/expiry      removes expired keys and fields, and purges rows that no longer show
+//	keyspace/keycount    keeps the key counts and the expiry index in step with the rows
+//	readahead            waits for the disk before a partition is locked
 //	partitionTable       finds and visits partitions
 //	Inbox, router        deliver the messages of peers
 //	commitWaiters        wait for the disk in place of goroutines with deadlines

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/parallel"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Evictor returns the part of the node that keeps its data within maxmemory.
@@ -62,7 +62,7 @@ func (e *evictionHost) Remove(victims []evict.Victim, bytes int64) {
 	var wanted atomic.Int64
 	wanted.Store(bytes)
 	workers := (len(victims) + evict.WorkerKeys - 1) / evict.WorkerKeys
-	parallel.Parallel(workers, func(i int) { e.removeEvery(workers, victims[i:], &wanted) })
+	stdx.Parallel(workers, func(i int) { e.removeEvery(workers, victims[i:], &wanted) })
 }
 
 // removeEvery removes the victims whose index is a multiple of stride, while bytes are wanted.

@@ -16,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/stream"
-	"github.com/rondokv/rondo/internal/stdx/parallel"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // expiryLog notes events as Redis names them.
@@ -689,7 +689,7 @@ func TestWorkersShareTheWaitForAMajority(t *testing.T) {
 		})
 		time.Sleep(time.Second)
 		c.Down[1].Store(true)
-		parallel.Parallel(4, func(worker int) {
+		stdx.Parallel(4, func(worker int) {
 			time.Sleep(time.Duration(worker) * time.Second)
 			for second := worker; second < 8; second++ {
 				level := c.nodes[0].sweeper.Levels.OfSweep(object.RowKey{})

@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/keyspace/keycount"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // hintBytes counts the bytes of keys and rows in the hints of a node, by target. After a start the hints are counted in the
@@ -87,7 +87,7 @@ func (h *hintBytes) countAll(ctx context.Context, log *slog.Logger) {
 			var err error
 			if more, err = h.countSome(i); err != nil {
 				log.Error("hints not counted", "partition", i, "error", err)
-				_ = sleep.Sleep(ctx, recountPause) // the loop ends with ctx
+				_ = stdx.Sleep(ctx, recountPause) // the loop ends with ctx
 			}
 		}
 	}

@@ -17,10 +17,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/ask"
-	"github.com/rondokv/rondo/cluster/view/busy"
-	"github.com/rondokv/rondo/cluster/view/lateness"
-	"github.com/rondokv/rondo/cluster/view/overload"
-	"github.com/rondokv/rondo/cluster/view/ticker"
+	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -37,9 +34,9 @@ import (
 type Inbox struct {
 	view          *view.View
 	log           *slog.Logger
-	ticker        *ticker.Ticker
-	busy          *busy.Busy
-	lateness      *lateness.Lateness // may be nil
+	ticker        *view.Ticker
+	busy          *health.Busy
+	lateness      *health.Lateness // may be nil
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
 	keepReceipt   func(*wire.Write)
@@ -337,7 +334,7 @@ func (in *Inbox) postpone(p *partition, from object.NodeID, m wire.Message, at *
 			return true
 		}
 		in.mu.Unlock()
-		time.Sleep(ticker.MinTickInterval)
+		time.Sleep(view.MinTickInterval)
 	}
 }
 
@@ -378,7 +375,7 @@ func (in *Inbox) takeNext(p *partition, now timing.Time) (postponed, bool) {
 // router finds the receiver of a peer's message.
 type router struct {
 	view     *view.View
-	overload *overload.OverloadGuard
+	overload *health.OverloadGuard
 	parked   parked
 
 	// The receivers:
@@ -387,7 +384,7 @@ type router struct {
 	multiReads *multislot.Reader
 	courier    *multislot.Courier
 	asks       *ask.Exchange
-	busy       *busy.Busy
+	busy       *health.Busy
 	pubsub     *pubsub.Exchange
 	keeper     Keeper // nil: the ring never changes
 }

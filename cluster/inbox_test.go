@@ -9,7 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/view/busy"
+	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -155,7 +155,7 @@ func TestReaderWaitsForBacklog(t *testing.T) {
 	for name, prepare := range map[string]func(*Node){
 		"stuck": func(n *Node) {
 			n.partitions[0].backlog.Load().movedAt -= stuckAfter
-			n.inbox.busy = busy.NewBusy(n.view, n.ticker, n.links.Send, func() time.Duration { return 0 }) // no large step explains the delay
+			n.inbox.busy = health.NewBusy(n.view, n.ticker, n.links.Send, func() time.Duration { return 0 }) // no large step explains the delay
 		},
 		"full": func(n *Node) {
 			n.partitions[0].backlog.Load().bytes += maxBacklogBytes

@@ -4,18 +4,18 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/view/ask"
-	"github.com/rondokv/rondo/cluster/view/lateness"
+	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// watchLateness makes the node's lateness.Detector, and lets the view count late peers as sick. Without Options.Distance and
+// watchLateness makes the node's health.Lateness, and lets the view count late peers as sick. Without Options.Distance and
 // Options.Sickness, no peer is ever late. REQUIRES: no part that sends requests has n.links yet.
 func (n *Node) watchLateness(o *Options) {
 	if o.Distance == nil || o.Sickness == nil {
 		return
 	}
-	d := lateness.NewLateness(lateness.LatenessOptions{
+	d := health.NewLateness(health.LatenessOptions{
 		NeedTick: func() { n.ticker.Need(0) },
 		// Only the detector looks at the answer, so the question has no id.
 		Probe:     func(to object.NodeID) bool { return n.asks.Send(to, 0, ask.Probe, nil, 0) },
@@ -35,10 +35,10 @@ func (n *Node) watchLateness(o *Options) {
 	n.lateness, n.links, n.view.Overdue, n.operations.View.Overdue = d, watchedLinks{n.links, d}, d.Overdue, d.Overdue
 }
 
-// watchedLinks tells a lateness.Detector which peers owe replies.
+// watchedLinks tells a health.Lateness which peers owe replies.
 type watchedLinks struct {
 	Links
-	detector *lateness.Lateness
+	detector *health.Lateness
 }
 
 // Send implements Links.

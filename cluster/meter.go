@@ -2,16 +2,16 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
-	"github.com/rondokv/rondo/cluster/view/busy"
+	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 )
 
 // stepMeter counts the work of a partition's step. The partition's mutex guards it.
 type stepMeter struct {
-	on    bool           // a step is under way, on a ring of several nodes
-	work  timing.Work    // not yet added to large
-	large *busy.BusyStep // nil while the step is small
+	on    bool             // a step is under way, on a ring of several nodes
+	work  timing.Work      // not yet added to large
+	large *health.BusyStep // nil while the step is small
 }
 
 // applyLocked stores a batch of the step, and counts it.
@@ -63,7 +63,7 @@ func (p *partition) workedLocked(w timing.Work) {
 	m.work.Rows += w.Rows
 	m.work.Bytes += w.Bytes
 	if t := m.work.Time(); t > 0 {
-		cores.UseAllCores()
+		machine.UseAllCores()
 		m.work, m.large = timing.Work{}, p.node.busy.Grow(m.large, &p.durable, t)
 	}
 }

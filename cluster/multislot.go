@@ -5,8 +5,8 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/operation/multiread"
 	"github.com/rondokv/rondo/cluster/operation/multislot"
-	"github.com/rondokv/rondo/cluster/operation/multislot/multiread"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"

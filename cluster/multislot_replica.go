@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/operation/multislot"
-	"github.com/rondokv/rondo/cluster/view/ticker"
+	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/timekeeper"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -24,7 +24,7 @@ type slotReplica struct {
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
 	ceiling       *timekeeper.Raiser
-	ticker        *ticker.Ticker
+	ticker        *view.Ticker
 	// maxServing limits the peers' reads under way, and likewise their steps. Further requests are refused, and their senders go slot by slot.
 	maxServing int32
 

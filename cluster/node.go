@@ -29,14 +29,11 @@ import (
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/ask"
-	"github.com/rondokv/rondo/cluster/view/busy"
-	"github.com/rondokv/rondo/cluster/view/lateness"
-	"github.com/rondokv/rondo/cluster/view/overload"
-	"github.com/rondokv/rondo/cluster/view/ticker"
+	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/view/timekeeper"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/recent"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Node runs operations on the rows of its store.
@@ -57,9 +54,9 @@ type Node struct {
 	view          *view.View
 	operations    operation.Node
 	partitions    partitionTable
-	ticker        *ticker.Ticker
-	overload      *overload.OverloadGuard
-	busy          *busy.Busy
+	ticker        *view.Ticker
+	overload      *health.OverloadGuard
+	busy          *health.Busy
 	ceiling       *timekeeper.Raiser
 	commitWaiters commitWaiters
 	workspaces    workspacePool
@@ -68,7 +65,7 @@ type Node struct {
 	elements      *elementcache.Cache
 	long          *longReads
 	hedger        hedger
-	lateness      *lateness.Lateness // may be nil
+	lateness      *health.Lateness // may be nil
 	receipts      receipts
 
 	// The parts that run operations on several slots:
@@ -110,8 +107,8 @@ type Node struct {
 	healer    healer
 	opener    opener
 	sickness  sicknessDriver
-	stats     recent.Recent[Stats]
-	opCounts  recent.Recent[[]uint64]
+	stats     stdx.Recent[Stats]
+	opCounts  stdx.Recent[[]uint64]
 
 	stop context.CancelFunc
 	done sync.WaitGroup
@@ -174,9 +171,9 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	v.Switch(o.Ring)
 	v.Clock = newClock(o, v)
 	n.view, n.clock = v, v.Clock
-	n.ticker = ticker.NewTicker(v, len(n.partitions), n.partitions.dueAt)
-	n.overload = overload.NewOverloadGuard(v, n.links)
-	n.busy = busy.NewBusy(v, n.ticker, n.links.Send, o.WriteStall)
+	n.ticker = view.NewTicker(v, len(n.partitions), n.partitions.dueAt)
+	n.overload = health.NewOverloadGuard(v, n.links)
+	n.busy = health.NewBusy(v, n.ticker, n.links.Send, o.WriteStall)
 	n.ceiling = timekeeper.NewRaiser(v, n.log)
 	n.operations = operation.Node{
 		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -69,7 +69,7 @@ func (o *opener) openLocked(p *partition) error {
 // run returns when all partitions are open, or ctx ends.
 func (o *opener) run(ctx context.Context) {
 	for pause := reopenPause; len(o.closed) > 0; {
-		if sleep.Sleep(ctx, pause) != nil {
+		if stdx.Sleep(ctx, pause) != nil {
 			return
 		}
 		began := time.Now()

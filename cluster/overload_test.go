@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view"
-	"github.com/rondokv/rondo/cluster/view/overload"
+	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -21,7 +21,7 @@ import (
 func TestExpiredRequests(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
 	clock := hlc.New(hlc.Options{Now: func() time.Time { return now }, MaxDrift: 100 * time.Millisecond})
-	n := &Node{overload: overload.NewOverloadGuard(view.New(view.Options{Clock: clock}), nobody{})}
+	n := &Node{overload: health.NewOverloadGuard(view.New(view.Options{Clock: clock}), nobody{})}
 	head := func(age int64, budget uint32) wire.Header {
 		return wire.Header{HLC: object.HLCOf(now.UnixMilli() - age), Budget: budget}
 	}
@@ -92,7 +92,7 @@ func TestTooLongOperations(t *testing.T) {
 		}
 		v := view.New(view.Options{ID: c.self, Alive: func(object.NodeID) bool { return true }})
 		v.Switch(r)
-		n := &Node{overload: overload.NewOverloadGuard(v, links)}
+		n := &Node{overload: health.NewOverloadGuard(v, links)}
 		call := &Call{Request: request.Request{Op: sized{bytes: c.bytes}, Write: c.write}}
 		n.operations.Ring = v.Ring
 		call.machine.Init(&call.Request, nil, &n.operations, 1)

@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -84,13 +83,13 @@ type receipts struct {
 	clock *hlc.Clock
 	asks  *ask.Exchange
 	log   *receipt.Log
-	trail *trail.Trail
+	trail *receipt.Trail
 }
 
 func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout timing.Time, sizes Sizes) receipts {
 	now := clock.Read()
 	return receipts{
-		self: self, clock: clock, asks: asks, trail: trail.NewTrail(now),
+		self: self, clock: clock, asks: asks, trail: receipt.NewTrail(now),
 		log: receipt.NewSizedLog(now, time.Duration(recovery.ReceiptLife*timeout), int(sizes.ReceiptBytes)),
 	}
 }

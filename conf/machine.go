@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/internal/machine/cgroup"
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 )
 
 // Machine is what "auto" is a share of.
@@ -26,7 +25,7 @@ const assumedMemory = 2 * gb
 // Probe asks the system for its cores, its memory and the size of the file system
 // that holds dir, or the nearest parent of it that exists.
 func Probe(dir string) Machine {
-	m := Machine{MemoryBytes: memoryBytes(os.DirFS("/")), Cores: cores.LimitCores()}
+	m := Machine{MemoryBytes: memoryBytes(os.DirFS("/")), Cores: machine.LimitCores()}
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return m
@@ -53,7 +52,7 @@ func memoryBytes(root fs.FS) int64 {
 			total = n
 		}
 	}
-	for _, dir := range cgroup.CgroupDirs(root, "memory") {
+	for _, dir := range machine.CgroupDirs(root, "memory") {
 		for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
 			b, err := fs.ReadFile(root, path.Join(dir, file))
 			if err != nil {

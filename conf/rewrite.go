@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // ErrNoFile is returned by Rewrite for a node that was started without a
@@ -132,7 +132,7 @@ func replaceFile(file string, content []byte, secret bool) error {
 	if secret {
 		mode &^= 0o007
 	}
-	err := statefile.ReplaceWithMode(file, content, mode)
+	err := disk.ReplaceWithMode(file, content, mode)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("rewrite %s: the node's user needs write access to the directory %s: %w", file, filepath.Dir(file), fs.ErrPermission)
 	}

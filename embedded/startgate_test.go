@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/internal/proc"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/node/inprocess"
 )
 
@@ -80,7 +80,7 @@ func TestStartingNodeRunsNoForwardedWrite(t *testing.T) {
 	client := redis.NewClient(&redis.Options{Addr: first.Addr, MaxRetries: -1, ReadTimeout: time.Minute})
 	defer func() { _ = client.Close() }()
 	for err := client.Do(ctx, "AT", "ALL", "SET", "k", "v").Err(); err != nil; err = client.Do(ctx, "AT", "ALL", "SET", "k", "v").Err() {
-		if sleep.Sleep(ctx, 10*time.Millisecond) != nil {
+		if stdx.Sleep(ctx, 10*time.Millisecond) != nil {
 			t.Fatal("the first node does not use the second:", err)
 		}
 	}

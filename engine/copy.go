@@ -16,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/writebuffer"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // BackupsDir is where a data directory keeps copies of itself. The store leaves it alone.
@@ -98,7 +98,7 @@ func copyKept(fs vfs.FS, rows, dir string, since uint64) error {
 			}
 		}
 	}
-	return statefile.SyncDirIn(fs.OpenDir, dir)
+	return disk.SyncDirIn(fs.OpenDir, dir)
 }
 
 // Adoption says what becomes of a copy.
@@ -188,7 +188,7 @@ func moveEntries(fs vfs.FS, from, to string, names ...string) error {
 		if err := fs.Rename(fs.PathJoin(from, name), fs.PathJoin(to, name)); err != nil {
 			return fmt.Errorf("engine: move %s to %s: %w", name, to, err)
 		}
-		if err := errors.Join(statefile.SyncDirIn(fs.OpenDir, to), statefile.SyncDirIn(fs.OpenDir, from)); err != nil {
+		if err := errors.Join(disk.SyncDirIn(fs.OpenDir, to), disk.SyncDirIn(fs.OpenDir, from)); err != nil {
 			return err
 		}
 	}

@@ -24,7 +24,6 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
-	"github.com/rondokv/rondo/engine/verify"
 	"github.com/rondokv/rondo/test/enginetest"
 	"github.com/rondokv/rondo/test/testseed"
 )
@@ -620,7 +619,7 @@ func TestReadErrorIsNoEndOfLog(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "000001.log")
 	noError(t, os.WriteFile(name, make([]byte, 64<<10), 0o600))
 	fs := errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(failReads(1, 64<<10, syscall.EIO)))
-	if log, err := verify.ScanLog(fs, name, 1); !errors.Is(err, syscall.EIO) {
+	if log, err := damage.ScanLog(fs, name, 1); !errors.Is(err, syscall.EIO) {
 		t.Errorf("the scan returned %+v, %v", log, err)
 	}
 }

@@ -11,14 +11,13 @@ import (
 
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/internal/stdx/detach"
-	"github.com/rondokv/rondo/internal/stdx/pinned"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // DirOf returns the directory that a store has opened and locked. Other code must reach its files there through Dir.Do, since the path may
 // lead to another disk by now. It is nil for a store with Options.FS. The store closes it.
-func DirOf(s *Store) *pinned.Dir { return s.home }
+func DirOf(s *Store) *disk.Dir { return s.home }
 
 // WriteNote leaves a text file for operators in the directory of an open store, and returns when the file is durable.
 func WriteNote(s *Store, name, text string) error {
@@ -29,17 +28,17 @@ func WriteNote(s *Store, name, text string) error {
 		return err
 	}
 	_, err = f.Write([]byte(text))
-	return errors.Join(err, f.Sync(), f.Close(), statefile.SyncDirIn(fs.OpenDir, s.dir))
+	return errors.Join(err, f.Sync(), f.Close(), disk.SyncDirIn(fs.OpenDir, s.dir))
 }
 
 // pinDir opens a data directory, and makes it if it is missing.
-func pinDir(dir string) (*pinned.Dir, error) {
-	home, err := pinned.OpenDir(dir)
+func pinDir(dir string) (*disk.Dir, error) {
+	home, err := disk.OpenDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		if err := layout.MakeDir(logfs.OS(), dir); err != nil {
 			return nil, err
 		}
-		home, err = pinned.OpenDir(dir)
+		home, err = disk.OpenDir(dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
@@ -61,7 +60,7 @@ func (s *Store) watchDir(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if err := detach.Detach(ctx, nil, func() error { return logfs.CheckDir(s.home) }); errors.Is(err, ErrFatal) {
+		if err := stdx.Detach(ctx, nil, func() error { return logfs.CheckDir(s.home) }); errors.Is(err, ErrFatal) {
 			_ = s.latch.Stop(err)
 			return
 		}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/pinned"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // swaps put the store in other where the open store was. The open store's path is link, which leads to dir.
@@ -91,7 +91,7 @@ func TestStoreStopsWhenItsPathChanges(t *testing.T) {
 			noError(t, change(link, dir, other))
 			select {
 			case err := <-fatal:
-				if !errors.As(err, new(*pinned.MovedError)) || !strings.Contains(err.Error(), link) {
+				if !errors.As(err, new(*disk.MovedError)) || !strings.Contains(err.Error(), link) {
 					t.Errorf("the reason is %v", err)
 				}
 			case <-time.After(time.Minute):

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/engine/compaction"
 	"github.com/rondokv/rondo/engine/layout"
-	"github.com/rondokv/rondo/internal/machine/throttle"
+	"github.com/rondokv/rondo/internal/machine"
 )
 
 // Disk is the disk space of a store.
@@ -91,7 +91,7 @@ type diskGauge struct {
 	openedAt   time.Time
 	freeAtOpen int64
 
-	throttle throttle.DeleteThrottle
+	throttle machine.DeleteThrottle
 	space    compaction.Space
 }
 

@@ -48,7 +48,7 @@
 //
 // The parts of a Store are the packages writebuffer, compaction and damage, which share the definitions of package layout.
 // Package upgrade lists the store formats, and has their migrations.
-// Package logfs is the file system below Pebble, package verify checks its files, and package lookup reads single rows from them.
+// Package logfs is the file system below Pebble, package damage checks its files, and package lookup reads single rows from them.
 //
 // This package is no replica: it knows nothing of stamps, merging, owners of slots or consistency levels.
 package engine

@@ -367,7 +367,7 @@ func TestFirstLogFormat(t *testing.T) {
 	s := mustOpen(t, dir, small(Options{}))
 	defer s.Close()
 	put(t, s, 1, "x")
-	const headerSync, typeLastLog = 19, 8 // see the format in package verify
+	const headerSync, typeLastLog = 19, 8 // see the format in package damage
 	b, err := os.ReadFile(theFile(t, dir, "*.log"))
 	if err != nil || len(b) < headerSync || b[6] <= typeLastLog {
 		t.Fatalf("first chunk has type %d, want above %d (%v)", b[6], typeLastLog, err)

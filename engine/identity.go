@@ -18,7 +18,7 @@ import (
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/upgrade"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 const (
@@ -183,7 +183,7 @@ func createIdentity(fs vfs.FS, dir string, id identity, l *logfs.Latch) (*identi
 			return nil, errors.Join(err, file.Close())
 		}
 	}
-	if err := statefile.SyncDirIn(fs.OpenDir, dir); err != nil {
+	if err := disk.SyncDirIn(fs.OpenDir, dir); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return f, nil

@@ -19,7 +19,7 @@ import (
 	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 	"github.com/rondokv/rondo/test/enginetest"
 )
 
@@ -81,7 +81,7 @@ func shorten(t *testing.T, fs vfs.FS, name string, n int64) {
 	if _, err := to.Write(b); err != nil {
 		t.Fatal(err)
 	}
-	for _, err := range []error{to.Sync(), to.Close(), f.Close(), statefile.SyncDirIn(fs.OpenDir, fs.PathDir(name))} {
+	for _, err := range []error{to.Sync(), to.Close(), f.Close(), disk.SyncDirIn(fs.OpenDir, fs.PathDir(name))} {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,15 +15,14 @@ import (
 	"github.com/rondokv/rondo/engine/compaction"
 	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
-	"github.com/rondokv/rondo/engine/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/engine/writebuffer"
-	"github.com/rondokv/rondo/internal/stdx/loglimit"
-	"github.com/rondokv/rondo/internal/stdx/pinned"
-	"github.com/rondokv/rondo/internal/stdx/recent"
+	"github.com/rondokv/rondo/internal/disk"
+	"github.com/rondokv/rondo/internal/logging"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/internal/sys"
 )
 
@@ -32,11 +31,11 @@ import (
 type Store struct {
 	opts    Options
 	dir     string
-	home    *pinned.Dir // dir, held open; nil if the caller has given Options.FS
+	home    *disk.Dir // dir, held open; nil if the caller has given Options.FS
 	db      *pebble.DB
-	tree    recent.Recent[treeMetrics]
+	tree    stdx.Recent[treeMetrics]
 	fs      *logfs.FS
-	filter  *logfilter.LogFilter // between Pebble and fs
+	filter  *writebuffer.LogFilter // between Pebble and fs
 	latch   *logfs.Latch
 	id      *identityFile
 	lock    io.Closer
@@ -48,7 +47,7 @@ type Store struct {
 	points  pointReads
 	group   *commitGroup
 	buffer  *writebuffer.Buffer
-	repeats loglimit.Repeats
+	repeats logging.Repeats
 	refusal refusal
 	long    longRows
 

@@ -15,13 +15,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/engine/blockkeys"
 	"github.com/rondokv/rondo/engine/compaction"
 	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
+	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/tier"
-	"github.com/rondokv/rondo/engine/verify"
 )
 
 // TierOf returns the storage tier of a store, or nil. The store runs and closes it.
@@ -59,7 +58,7 @@ func (t *tiering) on() bool { return t.tier != nil }
 // tune adapts Pebble to tables that are slow to read.
 func (t *tiering) tune(o *pebble.Options) {
 	if t.on() {
-		o.BlockPropertyCollectors = append(o.BlockPropertyCollectors, blockkeys.NewBlockCollector)
+		o.BlockPropertyCollectors = append(o.BlockPropertyCollectors, lookup.NewBlockCollector)
 		o.Experimental.ReadSamplingMultiplier = -1            // reads must cause no compactions
 		o.L0StopWritesThreshold = 4 * compaction.L0Stop       // compaction.Gate stops writes instead
 		o.Experimental.TombstoneDenseCompactionThreshold = -1 // the reclaimer decides when dead rows are worth a download
@@ -71,7 +70,7 @@ func (t *tiering) blockFilters(lo, hi []byte) []pebble.BlockPropertyFilter {
 	if !t.on() {
 		return nil
 	}
-	f := blockkeys.NewBlockFilter(lo, hi)
+	f := lookup.NewBlockFilter(lo, hi)
 	if f == nil {
 		return nil
 	}
@@ -172,7 +171,7 @@ func movable(first, last []byte) bool {
 
 // rowBytes returns where the data blocks of a table end.
 func rowBytes(fs vfs.FS, name string, o *pebble.Options) (int64, error) {
-	f, err := verify.OpenTable(fs, name, o)
+	f, err := damage.OpenTable(fs, name, o)
 	if err != nil {
 		return 0, err
 	}
@@ -196,7 +195,7 @@ func OpenTier(dir string, o tier.Options) (*tier.Tier, error) {
 func MovableBytes(name string) int64 {
 	o := new(pebble.Options)
 	o.EnsureDefaults()
-	t, err := verify.OpenTable(vfs.Default, name, o)
+	t, err := damage.OpenTable(vfs.Default, name, o)
 	if err != nil {
 		return 0
 	}

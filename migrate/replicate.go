@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/migrate/compare"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/follow"
@@ -138,7 +138,7 @@ func every(ctx context.Context, pause time.Duration, step func() (done bool, err
 		if done, err := step(); done || err != nil {
 			return err
 		}
-		if err := sleep.Sleep(ctx, pause); err != nil {
+		if err := stdx.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 	"github.com/rondokv/rondo/migrate/bulkload"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/follow"
@@ -80,7 +80,7 @@ func (s *shardImport) run(ctx context.Context) error {
 // connect goes on with the stream of an earlier run, or else downloads a snapshot.
 func (s *snapshotImport) connect(ctx context.Context, resume bool) (at checkpoint, err error) {
 	if resume {
-		if _, err = statefile.ReadJSON(s.checkpointPath(), &at); err != nil {
+		if _, err = disk.ReadJSON(s.checkpointPath(), &at); err != nil {
 			return at, err
 		}
 		if resume, err = s.replica.Resume(at.Offset); err != nil {
@@ -137,7 +137,7 @@ func (s *snapshotImport) load(ctx context.Context, skip int64) (checkpoint, erro
 	}
 	db, _ := strconv.Atoi(file.Aux("repl-stream-db")) // missing if the stream begins with SELECT
 	at := checkpoint{Loaded: true, Position: follow.Position{Offset: s.replica.SnapshotOffset(), DB: db}}
-	return at, statefile.WriteJSON(s.checkpointPath(), at)
+	return at, disk.WriteJSON(s.checkpointPath(), at)
 }
 
 // feed hands the records to the loader. Every few seconds it saves how many the target has, between two keys.
@@ -165,7 +165,7 @@ func (s *snapshotImport) feed(file *rdb.File, loader *bulkload.Loader, skip int6
 			if err := loader.Flush(); err != nil {
 				return err
 			}
-			if err := statefile.WriteJSON(s.checkpointPath(), checkpoint{Records: records}); err != nil {
+			if err := disk.WriteJSON(s.checkpointPath(), checkpoint{Records: records}); err != nil {
 				return err
 			}
 			saved = time.Now()
@@ -188,7 +188,7 @@ func (s *snapshotImport) follow(ctx context.Context, from follow.Position) error
 		Stream: spool, HistoryID: s.replica.ID, Status: &s.status, Load: s.loadOptions(), Skip: s.skip,
 		Clear: func(ctx context.Context, db int) error { return s.clear(ctx, s.source.Slots, db) },
 		Save: func(at follow.Position) error {
-			if err := statefile.WriteJSON(s.checkpointPath(), checkpoint{Loaded: true, Position: at}); err != nil {
+			if err := disk.WriteJSON(s.checkpointPath(), checkpoint{Loaded: true, Position: at}); err != nil {
 				return err
 			}
 			return spool.Release(at.Offset)
@@ -208,9 +208,9 @@ func sourceOffset(ctx context.Context, source endpoint.Shard) (int64, error) {
 // REQUIRES: run has returned.
 func (s *shardImport) copyAgain(keys []follow.SavedKey) error {
 	var at checkpoint
-	if _, err := statefile.ReadJSON(s.checkpointPath(), &at); err != nil || len(keys) == 0 {
+	if _, err := disk.ReadJSON(s.checkpointPath(), &at); err != nil || len(keys) == 0 {
 		return err
 	}
 	at.Stale = append(at.Stale, keys...)
-	return statefile.WriteJSON(s.checkpointPath(), at)
+	return disk.WriteJSON(s.checkpointPath(), at)
 }

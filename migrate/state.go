@@ -11,7 +11,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 	"github.com/rondokv/rondo/migrate/endpoint"
 )
 
@@ -79,7 +79,7 @@ func openState(dir string) (s *state, resumed bool, err error) {
 	} else if !locked {
 		return nil, false, fmt.Errorf("another import is running in %s", dir)
 	}
-	if resumed, err = statefile.ReadJSON(s.path(), &s.plan); err != nil {
+	if resumed, err = disk.ReadJSON(s.path(), &s.plan); err != nil {
 		return nil, false, errors.Join(err, s.close())
 	}
 	return s, resumed, nil
@@ -87,7 +87,7 @@ func openState(dir string) (s *state, resumed bool, err error) {
 
 func (s *state) close() error { return s.lock.Unlock() }
 func (s *state) path() string { return filepath.Join(s.dir, "import.json") }
-func (s *state) save() error  { return statefile.WriteJSON(s.path(), s.plan) }
+func (s *state) save() error  { return disk.WriteJSON(s.path(), s.plan) }
 
 func (s *state) ledgerDir() string   { return filepath.Join(s.dir, "ledger") }
 func (s *state) skippedPath() string { return filepath.Join(s.dir, "skipped.txt") }

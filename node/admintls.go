@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/loglimit"
+	"github.com/rondokv/rondo/internal/logging"
 )
 
 const (
@@ -92,7 +92,7 @@ type dualListener struct {
 	done   sync.WaitGroup
 
 	log        *slog.Logger
-	handshakes loglimit.Handshakes
+	handshakes logging.Handshakes
 
 	mu       sync.Mutex
 	sniffing list.List     // of context.CancelFunc, oldest first

@@ -19,8 +19,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/detach"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/server/acl"
 )
 
@@ -46,7 +45,7 @@ type configEdits struct {
 	save    func(state []byte) error
 	log     *slog.Logger
 	atStart map[string]configValue
-	reads   detach.DetachGate
+	reads   stdx.DetachGate
 
 	mu      sync.Mutex // the catalog takes it, so it is never held during a change of the catalog
 	known   fingerprints
@@ -188,8 +187,8 @@ func (e *configEdits) reread(known string, covered func(name string) bool) (v fi
 func (e *configEdits) rereadLocked() {
 	covered := func(name string) bool { return conf.IsGiven(e.source(name)) && !isLineOf(e.cfg.File, e.source(name)) }
 	known := e.file
-	now, err := detach.DetachWithin(rereadPatience, &e.reads, func() (fileVersion, error) { return e.reread(known, covered) })
-	if errors.Is(err, detach.ErrHangs) {
+	now, err := stdx.DetachWithin(rereadPatience, &e.reads, func() (fileVersion, error) { return e.reread(known, covered) })
+	if errors.Is(err, stdx.ErrHangs) {
 		e.log.Warn("the configuration file cannot be read: at the next start, an edit of it may replace the value of a later command", "reason", err)
 	}
 	if err != nil || now.content == known {
@@ -271,7 +270,7 @@ func (p *editPublisher) start(ctx context.Context, s *settings) {
 	ctx, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	p.running.Go(func() {
 		for err != nil {
-			if sleep.Sleep(ctx, publishRetry) != nil {
+			if stdx.Sleep(ctx, publishRetry) != nil {
 				return
 			}
 			err = s.publishEdits()
@@ -293,7 +292,7 @@ func (s *settings) Rewrite() error {
 	cfg, names := s.commanded()
 	ctx, cancel := context.WithTimeout(context.Background(), filePatience)
 	defer cancel()
-	err := detach.Detach(ctx, &s.rewrites, func() error { return conf.Rewrite(cfg, names) })
+	err := stdx.Detach(ctx, &s.rewrites, func() error { return conf.Rewrite(cfg, names) })
 	if err != nil {
 		return err
 	}

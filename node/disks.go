@@ -14,9 +14,9 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/internal/machine/sizing"
-	"github.com/rondokv/rondo/internal/machine/throttle"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // announceDiskEvery is how often the store's state is passed to gossip. Writes wait for a full replica until their primary has the news.
@@ -31,7 +31,7 @@ type disks struct {
 	self   object.NodeID
 	gossip *gossip.Gossip // nil on a node that cannot have peers
 
-	peerDelay throttle.DeleteDelay // for another node's disk
+	peerDelay machine.DeleteDelay // for another node's disk
 
 	stop    chan struct{}
 	running sync.WaitGroup
@@ -70,7 +70,7 @@ func (d *disks) repeat(every time.Duration, work func()) {
 		select {
 		case <-d.stop:
 			return
-		case <-sleep.Tick(every):
+		case <-stdx.Tick(every):
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (w *shortageWatch) start(ctx context.Context) {
 	w.cancel = cancel
 	w.running.Go(func() {
 		w.check()
-		for sleep.Sleep(ctx, time.Minute) == nil {
+		for stdx.Sleep(ctx, time.Minute) == nil {
 			w.check()
 		}
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/datatype/prefix"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // keyRules are the keyspace rules as the core asks for them: for each key that it loads or writes, with mutexes held. Call set first.
@@ -17,9 +17,9 @@ type keyRules struct{ now atomic.Pointer[keyRuleTables] }
 
 // keyRuleTables has one table for each question. A table is empty if no rule has that property, so that the usual lookup does nothing.
 type keyRuleTables struct {
-	lifetime             prefix.PrefixTable[time.Duration]
-	siblings, linearOnly prefix.PrefixTable[bool]
-	write                prefix.PrefixTable[quorum.Choice]
+	lifetime             object.PrefixTable[time.Duration]
+	siblings, linearOnly object.PrefixTable[bool]
+	write                object.PrefixTable[quorum.Choice]
 	defaultWrite         quorum.Choice
 }
 
@@ -51,10 +51,10 @@ func choiceOf(text string) quorum.Choice {
 }
 
 // byPrefix returns a table with a value of each rule; nil if all values are zero.
-func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) prefix.PrefixTable[T] {
-	table := prefix.NewPrefixTable(rules, func(r conf.KeyspaceRule) (string, T) { return r.Prefix, valueOf(&r) })
+func byPrefix[T comparable](rules []conf.KeyspaceRule, valueOf func(*conf.KeyspaceRule) T) object.PrefixTable[T] {
+	table := object.NewPrefixTable(rules, func(r conf.KeyspaceRule) (string, T) { return r.Prefix, valueOf(&r) })
 	var zero T
-	if !slices.ContainsFunc(table, func(r prefix.PrefixRule[T]) bool { return r.Value != zero }) {
+	if !slices.ContainsFunc(table, func(r object.PrefixRule[T]) bool { return r.Value != zero }) {
 		return nil
 	}
 	return table

@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/internal/machine/sizing"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // lendEvery is how often the resident memory is checked, beside the check after each garbage collection.
@@ -71,7 +71,7 @@ func (l *Lender) start(to loan) (stop func()) {
 			select {
 			case <-done:
 				return
-			case <-sleep.Tick(lendEvery):
+			case <-stdx.Tick(lendEvery):
 				l.tick()
 			}
 		}

@@ -83,7 +83,7 @@ func (r *outboxRole) maxBytes(cfg *conf.Config) int64 {
 	return min(cfg.OutboxMaxBytes, r.diskBytes/share)
 }
 
-// site is driver.ArchiveOptions.Site.
+// site is delivery.ArchiveOptions.Site.
 func (n *Node) site(cfg conf.Config) delivery.Site {
 	s := delivery.Site{Addr: n.advertise}
 	for _, key := range cfg.GossipKeys() {
@@ -92,7 +92,7 @@ func (n *Node) site(cfg conf.Config) delivery.Site {
 	return s
 }
 
-// archivedCluster is driver.ArchiveOptions.Cluster.
+// archivedCluster is delivery.ArchiveOptions.Cluster.
 func (n *Node) archivedCluster() (id string, leaving bool) {
 	self, _, _ := n.store.Identity()
 	if n.members == nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -41,7 +41,7 @@ func Run(ctx context.Context, cfg conf.Config, o Options, ready func(*Node)) err
 			restored = time.Now()
 		case errors.Is(err, member.ErrServes) && time.Since(restored) < switchPatience:
 			o.Log.Warn("a node has not switched to the restored data yet: starting again")
-			_ = sleep.Sleep(ctx, switchRetry)
+			_ = stdx.Sleep(ctx, switchRetry)
 		default:
 			return err
 		}

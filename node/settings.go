@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/command"
@@ -29,9 +29,9 @@ type settings struct {
 
 	inForce atomic.Pointer[conf.Config] // replaced as a whole, never changed
 
-	changing  sync.Mutex        // held during a CONFIG SET of the node's own values, and during CONFIG REWRITE
-	rewrites  detach.DetachGate // a rewrite that hangs must not undo a later rewrite
-	rewritten []string          // what CONFIG REWRITE has written last. It writes these settings again after CONFIG UNSET
+	changing  sync.Mutex      // held during a CONFIG SET of the node's own values, and during CONFIG REWRITE
+	rewrites  stdx.DetachGate // a rewrite that hangs must not undo a later rewrite
+	rewritten []string        // what CONFIG REWRITE has written last. It writes these settings again after CONFIG UNSET
 
 	mu       sync.Mutex // the catalog takes it, so it is never held during a change of the catalog
 	ownCfg   conf.Config

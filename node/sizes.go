@@ -10,7 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 )
 
@@ -74,7 +74,7 @@ func GovernCores(cfg conf.Config, env []string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	if !hasVariable(env, "GOMAXPROCS") && !sizing.Large(cfg.Cores) {
-		running.Go(func() { cores.GovernCores(ctx) })
+		running.Go(func() { machine.GovernCores(ctx) })
 	}
 	return func() {
 		cancel()
@@ -84,7 +84,7 @@ func GovernCores(cfg conf.Config, env []string) (stop func()) {
 
 func coresFigures() []figure {
 	return []figure{
-		figureOf("limit", "Cores that the process may use.", cores.LimitCores()),
+		figureOf("limit", "Cores that the process may use.", machine.LimitCores()),
 		figureOf("in_use", "Cores that the process uses now: one on a small node under light load, and otherwise all.", runtime.GOMAXPROCS(0)),
 	}
 }

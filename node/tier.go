@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/tier"
 	"github.com/rondokv/rondo/internal/machine/sizing"
-	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/node/eraser"
 	"github.com/rondokv/rondo/node/location"
 	"github.com/rondokv/rondo/objectstore"
@@ -73,7 +73,7 @@ func tierOptions(ctx context.Context, cfg conf.Config, sizes sizing.Tier, env []
 		return nil, err
 	}
 	o := location.Options{S3: objectstore.TierOptionsOf(cfg, env), OpenFiles: sizes.Files, Prepare: last != cfg.TierLocation || cfg.TierTakeOver}
-	objects, err := detach.DetachValue(ctx, nil, func() (*location.Location, error) { return location.Open(ctx, cfg.TierLocation, o) })
+	objects, err := stdx.DetachValue(ctx, nil, func() (*location.Location, error) { return location.Open(ctx, cfg.TierLocation, o) })
 	if err != nil {
 		return nil, fmt.Errorf("tier.location %s: %w", cfg.TierLocation, err)
 	}

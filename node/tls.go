@@ -19,7 +19,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/server/conn"
 )
 
@@ -38,7 +38,7 @@ type credentials struct {
 	current  atomic.Pointer[tls.Config]
 	expiries atomic.Pointer[[]expiring] // of current. The use is empty for the certificate, and "-ca" for the authorities
 
-	reads detach.DetachGate
+	reads stdx.DetachGate
 
 	mu      sync.Mutex // held while files are read
 	files   pemFiles
@@ -109,7 +109,7 @@ func (c *credentials) useLocked(files pemFiles) error {
 			continue
 		}
 		var err error
-		if content[i], err = detach.DetachWithin(filePatience, &c.reads, func() ([]byte, error) { return os.ReadFile(file.path) }); err != nil {
+		if content[i], err = stdx.DetachWithin(filePatience, &c.reads, func() ([]byte, error) { return os.ReadFile(file.path) }); err != nil {
 			return fmt.Errorf("%s: %w", file.setting, err)
 		}
 	}

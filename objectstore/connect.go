@@ -20,7 +20,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/dial"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -101,7 +101,7 @@ func (o Options) transport() (*http.Transport, error) {
 	t := &http.Transport{
 		Proxy: http.ProxyFromEnvironment,
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-			c, err := dial.DialWithin(ctx, addr, dialTimeout)
+			c, err := stdx.DialWithin(ctx, addr, dialTimeout)
 			if err != nil {
 				return nil, err
 			}

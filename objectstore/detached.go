@@ -6,21 +6,21 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Detached is a Store whose calls end with their context, even if those of the inner Store hang in a mount.
 // As with S3, a change may still happen after its call has failed.
 type Detached struct {
 	Store Store
-	Gate  *detach.DetachGate
+	Gate  *stdx.DetachGate
 }
 
 // Put implements Store.
 func (d Detached) Put(ctx context.Context, key string, size int64, r io.Reader) error {
 	lent := &lentReader{r: r}
 	defer lent.takeBack()
-	return detach.Detach(ctx, d.Gate, func() error { return d.Store.Put(ctx, key, size, lent) })
+	return stdx.Detach(ctx, d.Gate, func() error { return d.Store.Put(ctx, key, size, lent) })
 }
 
 // lentReader keeps an abandoned Put away from the caller's reader.
@@ -46,7 +46,7 @@ func (l *lentReader) takeBack() {
 
 // Get implements Store. The garbage collector closes a file that opens too late.
 func (d Detached) Get(ctx context.Context, key string) (io.ReadCloser, error) {
-	body, err := detach.DetachValue(ctx, d.Gate, func() (io.ReadCloser, error) { return d.Store.Get(ctx, key) })
+	body, err := stdx.DetachValue(ctx, d.Gate, func() (io.ReadCloser, error) { return d.Store.Get(ctx, key) })
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (d Detached) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 
 type detachedBody struct {
 	ctx    context.Context
-	gate   *detach.DetachGate
+	gate   *stdx.DetachGate
 	body   io.ReadCloser
 	buffer []byte
 	err    error // once set, an abandoned read may be using the buffer
@@ -69,15 +69,15 @@ func (b *detachedBody) Read(p []byte) (n int, _ error) {
 		b.buffer = make([]byte, len(p))
 	}
 	buffer := b.buffer[:len(p)]
-	n, b.err = detach.DetachValue(b.ctx, b.gate, func() (int, error) { return b.body.Read(buffer) })
+	n, b.err = stdx.DetachValue(b.ctx, b.gate, func() (int, error) { return b.body.Read(buffer) })
 	return copy(p, buffer[:n]), b.err
 }
 
-func (b *detachedBody) Close() error { return detach.Detach(b.ctx, b.gate, b.body.Close) }
+func (b *detachedBody) Close() error { return stdx.Detach(b.ctx, b.gate, b.body.Close) }
 
 // List implements Store.
 func (d Detached) List(ctx context.Context, dir string) ([]Entry, error) {
-	return detach.DetachValue(ctx, d.Gate, func() ([]Entry, error) { return d.Store.List(ctx, dir) })
+	return stdx.DetachValue(ctx, d.Gate, func() ([]Entry, error) { return d.Store.List(ctx, dir) })
 }
 
 // Walk implements Store. An abandoned walk calls fn no more.
@@ -89,7 +89,7 @@ func (d Detached) Walk(ctx context.Context, dir, after string, fn func(Entry) bo
 		defer mu.Unlock()
 		returned = true
 	}()
-	return detach.Detach(ctx, d.Gate, func() error {
+	return stdx.Detach(ctx, d.Gate, func() error {
 		return d.Store.Walk(ctx, dir, after, func(e Entry) bool {
 			mu.Lock()
 			defer mu.Unlock()
@@ -100,10 +100,10 @@ func (d Detached) Walk(ctx context.Context, dir, after string, fn func(Entry) bo
 
 // Remove implements Store.
 func (d Detached) Remove(ctx context.Context, key string) error {
-	return detach.Detach(ctx, d.Gate, func() error { return d.Store.Remove(ctx, key) })
+	return stdx.Detach(ctx, d.Gate, func() error { return d.Store.Remove(ctx, key) })
 }
 
 // Sweep implements Store.
 func (d Detached) Sweep(ctx context.Context, prefix string, before time.Time) error {
-	return detach.Detach(ctx, d.Gate, func() error { return d.Store.Sweep(ctx, prefix, before) })
+	return stdx.Detach(ctx, d.Gate, func() error { return d.Store.Sweep(ctx, prefix, before) })
 }

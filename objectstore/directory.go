@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // Directory is a Store in the file system. It opens its root for each call, so that it follows a mount that was renewed.
@@ -63,7 +63,7 @@ func (d Directory) in(ctx context.Context, do func(*os.Root) error) error {
 func (d Directory) Create(ctx context.Context, dirs ...string) error {
 	err := os.Mkdir(d.Root, 0o700)
 	if err == nil {
-		err = statefile.SyncDir(filepath.Dir(d.Root))
+		err = disk.SyncDir(filepath.Dir(d.Root))
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return explainDisk(err)
@@ -108,7 +108,7 @@ func (d Directory) Put(ctx context.Context, key string, size int64, r io.Reader)
 			_ = root.Remove(tmp) // or the next Sweep does
 			return err
 		}
-		return statefile.SyncDirIn(root.Open, path.Dir(key))
+		return disk.SyncDirIn(root.Open, path.Dir(key))
 	})
 }
 
@@ -123,7 +123,7 @@ func makeDirs(root *os.Root, dir string) error {
 	if err := root.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return statefile.SyncDirIn(root.Open, path.Dir(dir))
+	return disk.SyncDirIn(root.Open, path.Dir(dir))
 }
 
 // Get implements Store.
@@ -230,7 +230,7 @@ func (d Directory) Remove(ctx context.Context, key string) error {
 		dir := path.Dir(key)
 		if err == nil && path.Dir(dir) == d.Records {
 			// A record must not come back after a power cut, when its files are gone.
-			err = statefile.SyncDirIn(root.Open, dir)
+			err = disk.SyncDirIn(root.Open, dir)
 			_ = root.Remove(dir) // it fails until the directory is empty
 		}
 		if errors.Is(err, fs.ErrNotExist) {

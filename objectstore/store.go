@@ -12,7 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Store is a directory or a bucket. Keys are separated by slashes. All methods may block, and are safe for concurrent use.
@@ -68,7 +68,7 @@ func Retry(ctx context.Context, op func() error) error { return RetryFor(ctx, Pa
 func RetryFor(ctx context.Context, limit time.Duration, op func() error) error {
 	again := func(err error, failingFor time.Duration) bool { return IsTransient(err) && failingFor < limit }
 	var cause error
-	return sleep.Retry{First: 100 * time.Millisecond, Longest: 3 * time.Second, While: again}.Do(ctx, func() error {
+	return stdx.Retry{First: 100 * time.Millisecond, Longest: 3 * time.Second, While: again}.Do(ctx, func() error {
 		if err := op(); cause == nil || !IsTransient(err) || ctx.Err() == nil {
 			cause = err
 		}

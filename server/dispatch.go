@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/internal/machine/throttle"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/executor"
@@ -218,7 +218,7 @@ const (
 	// throttlePoll is how often a delayed delete checks the disk.
 	throttlePoll = 20 * time.Millisecond
 	// throttlePolls limits the delay of one command, because writes from other nodes can renew it.
-	throttlePolls = int(throttle.LongestDeleteDelay / throttlePoll)
+	throttlePolls = int(machine.LongestDeleteDelay / throttlePoll)
 )
 
 // throttled reports whether a command must wait for disk space. A command that adds data does not wait, because it is refused.

@@ -69,7 +69,7 @@
 //
 // # Reports
 //
-// Commands add to the counts of package counter. Package info turns them into INFO and the Prometheus metrics.
+// Commands add to the counts of package stats. Package info turns them into INFO and the Prometheus metrics.
 //
 // # Limits
 //

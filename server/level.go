@@ -5,7 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route/order"
-	"github.com/rondokv/rondo/datatype/prefix"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/executor"
@@ -24,7 +24,7 @@ type KeyspaceRule struct {
 func (s *Server) SetLevels(defaults consistency.Levels, rules []KeyspaceRule) {
 	s.policy.Store(&executor.Policy{
 		Defaults: defaults.Or(defaultLevels()),
-		Rules:    prefix.NewPrefixTable(rules, func(r KeyspaceRule) (string, executor.Rule) { return r.Prefix, executor.Rule(r) }),
+		Rules:    object.NewPrefixTable(rules, func(r KeyspaceRule) (string, executor.Rule) { return r.Prefix, executor.Rule(r) }),
 	})
 }
 
@@ -75,7 +75,7 @@ func setOrder(x *executor.Executor, name []byte) resp.Value {
 }
 
 // rulesReply shows the rules, shortest prefixes first.
-func rulesReply(r prefix.PrefixTable[executor.Rule]) resp.Value {
+func rulesReply(r object.PrefixTable[executor.Rule]) resp.Value {
 	all := make([]resp.Value, 0, len(r))
 	for _, found := range slices.Backward(r) {
 		rule := found.Value

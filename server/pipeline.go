@@ -4,9 +4,9 @@ import (
 	"github.com/rondokv/rondo/internal/prefetch"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/counter"
 	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/quota"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // pipeline is the batch that a session works on: started operations, and replies that wait for them, in the order of the
@@ -180,9 +180,9 @@ func longBytes(l *command.Long) int64 {
 // kind returns whether the step counts as a read or a write.
 func (t *step) kind() int {
 	if t.e != nil && t.e.write {
-		return counter.Write
+		return stats.Write
 	}
-	return counter.Read
+	return stats.Read
 }
 
 // account adds the chunk to the commands' counters. Equal commands in a row are added together.

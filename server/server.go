@@ -13,13 +13,12 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/route/order"
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/counter"
 	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/info"
 	"github.com/rondokv/rondo/server/monitor"
@@ -58,8 +57,8 @@ type Server struct {
 	replyBuffers sync.Pool
 	tiered       bool      // the node has a storage tier
 	upcoming     sync.Pool // of *cluster.Upcoming
-	totals       counter.Counters
-	levels       counter.Levels
+	totals       stats.Counters
+	levels       stats.Levels
 	executors    *executor.Shared
 	gate         *admission.Gate
 	remoteGate   *admission.Gate // see executor.Options
@@ -164,7 +163,7 @@ func (s *Server) openGate() {
 
 // connectPushes makes the parts that send pushes, and registers them with the node.
 func (s *Server) connectPushes() {
-	s.pushes = push.NewDispatcher(cmp.Or(s.opt.Pushers, sizing.Defaults(cores.LimitCores()).Pushers), s.conns.Now)
+	s.pushes = push.NewDispatcher(cmp.Or(s.opt.Pushers, sizing.Defaults(machine.LimitCores()).Pushers), s.conns.Now)
 	s.hub = push.NewHub(s.node.PubSub())
 	s.events = s.opt.Events.notifier()
 	s.events.Attach(s.hub)

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/dial"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // DefaultAddr is the admin address of a node with default settings.
@@ -56,7 +56,7 @@ type Client struct {
 	Fallback *url.Userinfo
 
 	found  *atomic.Pointer[url.URL] // see Remembering; may be nil
-	dialer *dial.Dialer             // see prepared; may be nil
+	dialer *stdx.Dialer             // see prepared; may be nil
 }
 
 // Get returns the body of a page. The path may end with a query.
@@ -218,13 +218,13 @@ func (c Client) URL() (url.URL, error) {
 // prepared returns a client that has looked up the node's name, so that a slow name server uses up no time limit.
 func (c Client) prepared(ctx context.Context) Client {
 	if u, err := c.URL(); err == nil && c.dialer == nil {
-		c.dialer = new(dial.NewDialer(ctx, u.Host))
+		c.dialer = new(stdx.NewDialer(ctx, u.Host))
 	}
 	return c
 }
 
 func (c Client) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	return cmp.Or(c.dialer, new(dial.Dialer)).DialContext(ctx, network, addr)
+	return cmp.Or(c.dialer, new(stdx.Dialer)).DialContext(ctx, network, addr)
 }
 
 func (c Client) httpClient(u url.URL) (*http.Client, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // The node that gets the admin command leads all members through these steps (docs/design/transactions.md). A step begins when every member
@@ -53,7 +53,7 @@ func (api *API) leadCompaction(ctx context.Context, automatic bool) {
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Compacting }) {
 			return
 		}
-		_ = sleep.Sleep(ctx, compactPoll) // the loop ends with ctx
+		_ = stdx.Sleep(ctx, compactPoll) // the loop ends with ctx
 	}
 }
 

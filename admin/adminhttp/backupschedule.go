@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/backup/schedule"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -35,7 +35,7 @@ const (
 // stalled reports whether no range takes new writes. Neither function may block. REQUIRES: the node serves.
 func (api *API) RunSchedule(ctx context.Context, settings func() schedule.Settings, stalled func() bool) {
 	var s *scheduler
-	for sleep.Sleep(ctx, scheduleTick) == nil {
+	for stdx.Sleep(ctx, scheduleTick) == nil {
 		problem, wanted := "", settings()
 		switch leads, allUp := api.leadsSchedule(); {
 		case !leads || wanted == schedule.Settings{}:
@@ -284,7 +284,7 @@ func followUpload(ctx context.Context, p adminapi.BackupStatus, poll func() (adm
 		} else if !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Silent }) || time.Since(heard) > followSilence {
 			return uploadFailure(&p)
 		}
-		if err = sleep.Sleep(ctx, scheduleTick/2); err == nil {
+		if err = stdx.Sleep(ctx, scheduleTick/2); err == nil {
 			p, err = poll()
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -35,7 +35,7 @@ func (w *progressWatch) idle(line adminapi.NodeBackup) time.Duration {
 // cancelIfStuck watches this node's part of a backup until ctx ends. Each member does that itself, because the leader may die meanwhile.
 func (b *backups) cancelIfStuck(ctx context.Context, cancel context.CancelCauseFunc) {
 	var w progressWatch
-	for sleep.Sleep(ctx, scheduleTick) == nil {
+	for stdx.Sleep(ctx, scheduleTick) == nil {
 		if line, _ := b.line(""); w.idle(line) >= stuckAfter {
 			cancel(errStuck)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // With these steps, admin commands and automatic jobs take turns (docs/design/backup.md#giving-way). The member answers whether it is busy.
@@ -153,7 +153,7 @@ func (api *API) awaitTurn(ctx context.Context, step string, patience time.Durati
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Busy }) {
 			return true
 		}
-		if sleep.Sleep(ctx, compactPoll) != nil {
+		if stdx.Sleep(ctx, compactPoll) != nil {
 			return false
 		}
 	}

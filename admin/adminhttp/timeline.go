@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -69,7 +69,7 @@ func (r *recorder) start(sample func() adminapi.NodeStats) {
 		for {
 			// The second keeps a timer that fires early by the wall clock from recording a step twice.
 			next := time.Now().Add(pointEvery + time.Second).Truncate(pointEvery)
-			if sleep.Sleep(ctx, time.Until(next)) != nil {
+			if stdx.Sleep(ctx, time.Until(next)) != nil {
 				return
 			}
 			now := sample()

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 const (
@@ -73,4 +73,4 @@ func fill(out *os.File, content []byte) error {
 }
 
 // replace writes a file in one step, so that a running node never reads half of it.
-func replace(f file) error { return statefile.ReplaceWithMode(f.path, f.content, f.mode) }
+func replace(f file) error { return disk.ReplaceWithMode(f.path, f.content, f.mode) }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/backup/moment"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -34,7 +34,7 @@ func (r *Restorer) choice(ctx context.Context, req adminapi.RestoreRequest) (sou
 		case asked.Sub(end) > growingLag || time.Since(began) > adminapi.LatestTimeout:
 			return s, newerWritesError(end, "See rondo status")
 		}
-		if err = sleep.Sleep(ctx, latestPoll); err == nil {
+		if err = stdx.Sleep(ctx, latestPoll); err == nil {
 			s, err = r.find(ctx, req)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/stdx/longlock"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Options are the parts of a node that a Restorer uses.
@@ -53,7 +53,7 @@ type Restorer struct {
 	o       Options
 	restart sync.Once
 
-	steps   longlock.LongMutex // held during a step; guards the next three fields
+	steps   stdx.LongMutex // held during a step; guards the next three fields
 	cancel  context.CancelFunc
 	working sync.WaitGroup
 	closed  bool

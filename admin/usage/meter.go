@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 )
 
 // Meter measures what this node uses, for who asks.
@@ -68,7 +68,7 @@ func (u *Meter) Close() {
 }
 
 func (u *Meter) take(at time.Time, core *cluster.Node, wait time.Duration) {
-	busy, _ := cores.CPUTime() // where the system does not tell, it stays 0
+	busy, _ := machine.CPUTime() // where the system does not tell, it stays 0
 	r, moves := core.Ring(), core.Mover().Status()
 	clearing := moves.Left > 0 && moves.Idle(at) < peakSpan // a wait for a dead node is no load
 	now := reading{
@@ -88,7 +88,7 @@ func (u *Meter) take(at time.Time, core *cluster.Node, wait time.Duration) {
 // Usage is what cluster.Options.Usage wants.
 func (u *Meter) Usage() cluster.Usage {
 	m := u.store.Metrics()
-	limit, group := cores.Share()
+	limit, group := machine.Share()
 	out := cluster.Usage{
 		DiskBytes: natural(m.DiskBytes), FileSystem: u.disk,
 		Machine: u.machine, MachineCores: uint64(runtime.NumCPU()), CPUSet: cpuSetID(),
@@ -168,7 +168,7 @@ func (l *Load) Read(now time.Time) (uint32, bool) {
 	if !l.at.IsZero() && now.Sub(l.at) < loadEvery {
 		return 0, false
 	}
-	used, known := cores.CPUTime()
+	used, known := machine.CPUTime()
 	if !known {
 		return 0, false
 	}
@@ -177,7 +177,7 @@ func (l *Load) Read(now time.Time) (uint32, bool) {
 	if last.at.IsZero() {
 		return 0, false
 	}
-	limit, _ := cores.Share()
+	limit, _ := machine.Share()
 	share := 1000 * float64(used-last.used) / float64(now.Sub(last.at)) / limit
 	return uint32(min(max(share, 0), 1000)), true
 }

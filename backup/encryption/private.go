@@ -12,7 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // CreateKeyFile writes a new private key durably, and returns its public key. It never replaces a file.
@@ -28,7 +28,7 @@ func CreateKeyFile(path string) (public string, err error) {
 		return "", err
 	}
 	_, err = fmt.Fprintf(f, "# public key: %s\n%s\n", key.Recipient(), key)
-	if err := errors.Join(err, f.Sync(), f.Close(), statefile.SyncDir(filepath.Dir(path))); err != nil {
+	if err := errors.Join(err, f.Sync(), f.Close(), disk.SyncDir(filepath.Dir(path))); err != nil {
 		return "", errors.Join(err, os.Remove(path))
 	}
 	return key.Recipient().String(), nil

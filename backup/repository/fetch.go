@@ -15,7 +15,7 @@ import (
 	"github.com/rondokv/rondo/backup"
 	"github.com/rondokv/rondo/backup/encryption"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 	"github.com/rondokv/rondo/objectstore"
 )
 
@@ -69,7 +69,7 @@ func (r *Repository) fetchFiles(ctx context.Context, b Backup, m *backup.Manifes
 		return target.Overflow.Arrived(ctx, m, name)
 	})
 	if err == nil {
-		err = statefile.SyncDir(rows)
+		err = disk.SyncDir(rows)
 	}
 	if err == nil {
 		err = m.Write(dir)

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/objectstore"
 	"github.com/rondokv/rondo/test/storetest"
 )
@@ -55,7 +55,7 @@ func TestCallsEndWhileADirectoryHangs(t *testing.T) {
 			"sweep":  func(ctx context.Context) error { return s.Sweep(ctx, "a", time.Now()) },
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			if err := call(ctx); !errors.Is(err, detach.ErrHangs) {
+			if err := call(ctx); !errors.Is(err, stdx.ErrHangs) {
 				t.Errorf("%s: %v", name, err)
 			}
 			cancel()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/backup"
 	"github.com/rondokv/rondo/backup/encryption"
-	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // ErrKey is what errors.Is finds if no private key of an encrypted backup is at hand.
@@ -47,7 +47,7 @@ func (k *keyring) decrypter(ctx context.Context, b Backup) (*encryption.PrivateK
 	}
 	problem := "backup.key-file is not set"
 	if k.file != "" {
-		err := detach.Detach(ctx, nil, func() error {
+		err := stdx.Detach(ctx, nil, func() error {
 			k.once.Do(func() { k.private, k.err = encryption.ReadKeyFile(k.file) })
 			return nil
 		})

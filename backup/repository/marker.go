@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/objectstore"
 )
 
@@ -41,7 +41,7 @@ func (r *Repository) mark(ctx context.Context, name func(writes int) string) (*m
 	}
 	ctx, m.stop = context.WithCancel(ctx)
 	m.done.Go(func() {
-		for sleep.Sleep(ctx, beat) == nil {
+		for stdx.Sleep(ctx, beat) == nil {
 			_ = m.renew(ctx)
 		}
 	})
@@ -130,7 +130,7 @@ func (r *Repository) awaitPrunes(ctx context.Context) error {
 	waiting, err := r.prunes(ctx)
 	changed := time.Now()
 	for pause := 250 * time.Millisecond; err == nil && len(waiting) > 0; pause = min(pause*5/4, beat/3) {
-		if err := sleep.Sleep(ctx, pause); err != nil {
+		if err := stdx.Sleep(ctx, pause); err != nil {
 			return err
 		}
 		asked := time.Now()

@@ -17,7 +17,7 @@ import (
 
 	"github.com/rondokv/rondo/backup/encryption"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/detach"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/objectstore"
 )
 
@@ -103,7 +103,7 @@ func Create(ctx context.Context, location string, o Options) (*Repository, error
 	}
 	if !IsS3(location) {
 		// Verify and prune write to these directories. If root ran those commands and made the directories, the nodes could not read them.
-		err := detach.Detach(ctx, o.calls, func() error { return directoryAt(r.location).Create(ctx, tmpDir, prunesDir, damagedDir) })
+		err := stdx.Detach(ctx, o.calls, func() error { return directoryAt(r.location).Create(ctx, tmpDir, prunesDir, damagedDir) })
 		if err != nil {
 			return nil, fmt.Errorf("make the repository %s: %w", r.location, advisePrune(err))
 		}
@@ -174,7 +174,7 @@ func locate(ctx context.Context, location string, o Options) (r *Repository, err
 		return nil, fmt.Errorf("the location of a repository is %s", conf.ExpectLocation)
 	}
 	// Connect reads the files of the credentials and the authority.
-	b, err := detach.DetachValue(ctx, o.calls, func() (*objectstore.Bucket, error) { return objectstore.Connect(ctx, location, o.S3) })
+	b, err := stdx.DetachValue(ctx, o.calls, func() (*objectstore.Bucket, error) { return objectstore.Connect(ctx, location, o.S3) })
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", location, err)
 	}
@@ -217,7 +217,7 @@ type Options struct {
 	PublicKeys []string // encrypt new backups; empty: no encryption
 	KeyFile    string   // has the private keys; it is read only to decrypt a backup
 
-	calls *detach.DetachGate // shared by all attempts to open the repository; may be nil
+	calls *stdx.DetachGate // shared by all attempts to open the repository; may be nil
 }
 
 // hangingCalls limits the threads that a hanging mount can block.
@@ -226,7 +226,7 @@ const hangingCalls = 64
 // OptionsOf returns the options in a node's settings and in env, as os.Environ gives it.
 func OptionsOf(c conf.Config, env []string) Options {
 	keys := strings.FieldsFunc(c.BackupPublicKeys, func(r rune) bool { return r == ',' })
-	return Options{S3: objectstore.OptionsOf(c, env), PublicKeys: keys, KeyFile: c.BackupKeyFile, calls: &detach.DetachGate{Spare: hangingCalls}}
+	return Options{S3: objectstore.OptionsOf(c, env), PublicKeys: keys, KeyFile: c.BackupKeyFile, calls: &stdx.DetachGate{Spare: hangingCalls}}
 }
 
 // CheckKeys finds a mistyped public key before the first backup does.

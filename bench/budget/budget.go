@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/internal/machine/cgroup"
+	"github.com/rondokv/rondo/internal/machine"
 )
 
 // RondoPercent is Rondo's memory.limit, in percent of the cgroup. The rest is left to the page cache. The help of --cgroup repeats it.
@@ -15,7 +15,7 @@ func Check(memory int64) error {
 	if err := load.Expect(memory >= 128<<20, "memory", megabytes(memory)+"mb", "at least 128mb in a cgroup"); err != nil {
 		return err
 	}
-	return cgroup.CheckMemoryCgroup()
+	return machine.CheckMemoryCgroup()
 }
 
 // RondoLimit returns Rondo's memory.limit.

@@ -13,7 +13,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Run drives the mix of SET and GET that o describes and writes the final
@@ -130,7 +130,7 @@ func (w *worker) run(callCtx, runCtx context.Context, sched *schedule) {
 
 // backOff keeps a server that is gone from costing a core of dialling.
 func (w *worker) backOff(ctx context.Context) {
-	_ = sleep.Sleep(ctx, time.Duration(1+w.rng.IntN(10))*time.Millisecond)
+	_ = stdx.Sleep(ctx, time.Duration(1+w.rng.IntN(10))*time.Millisecond)
 }
 
 // mixer sends SETs and GETs.

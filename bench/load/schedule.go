@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // dueQueue bounds the starts that wait for a free worker. When it is full the
@@ -70,7 +70,7 @@ func (s *schedule) dispatch(ctx context.Context, begin time.Time) {
 	for i := int64(0); s.total == 0 || i*s.pipeline < s.total; i++ {
 		at := begin.Add(time.Duration(i) * s.interval)
 		if d := time.Until(at); d > coarseSleep {
-			if sleep.Sleep(ctx, d-coarseSleep) != nil {
+			if stdx.Sleep(ctx, d-coarseSleep) != nil {
 				return
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -69,7 +69,7 @@ func retry(ctx context.Context, timeout time.Duration, r request) error {
 		if time.Since(began) > retryLimit {
 			return fmt.Errorf("no success in %s: %w", retryLimit, err)
 		}
-		if err := sleep.Sleep(ctx, retryPause); err != nil {
+		if err := stdx.Sleep(ctx, retryPause); err != nil {
 			return err
 		}
 	}

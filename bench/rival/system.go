@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/proc"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // System is a store with its settings.
@@ -128,7 +128,7 @@ func (c *Cluster) Await(ctx context.Context, ready func(context.Context) error) 
 		if exit := c.failure(); exit != nil {
 			return exit
 		}
-		if sleep.Sleep(ctx, 500*time.Millisecond) != nil {
+		if stdx.Sleep(ctx, 500*time.Millisecond) != nil {
 			return fmt.Errorf("wait for the servers: %w", err)
 		}
 	}

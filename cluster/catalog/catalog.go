@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/longlock"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // MaxBytes limits the names and values of all records, tombstones included. Change refuses to grow a catalog beyond it. Records from
@@ -49,7 +49,7 @@ type Catalog struct {
 	lock       lock
 	deletions  deletions
 
-	changing longlock.LongMutex // held during a change, so that this node has one turn at a time
+	changing stdx.LongMutex // held during a change, so that this node has one turn at a time
 
 	storing  sync.Mutex // held from reading current until its successor is saved and applied
 	watchers []func(*Snapshot)

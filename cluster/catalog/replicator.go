@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/internal/stdx/longlock"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Cluster is how a catalog reaches the other members. Its methods are called concurrently.
@@ -38,8 +38,8 @@ type Replicator struct {
 	informed atomic.Bool
 	owners   atomic.Pointer[owners] // the last result of ownersIn
 
-	mu     longlock.LongMutex // held during a round: callers wait for its result anyway
-	result outcome            // of the last round
+	mu     stdx.LongMutex // held during a round: callers wait for its result anyway
+	result outcome        // of the last round
 }
 
 // outcome is the result of a round.

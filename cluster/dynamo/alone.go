@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 )
 
 // runAlone runs an operation of a partition that has one replica, this node.
@@ -93,7 +92,7 @@ func (dp *dispatcher) needsLeader(r *request.Call) bool {
 // runHere evaluates an operation on this node's own rows, more than once if it has to read more. load reads the rows of
 // reads, from one partition or from the partitions of a Joint.
 func (dp *dispatcher) runHere(r *request.Call, reads *object.ReadSet, load func() error) (object.Stamp, error) {
-	var tries progress.ProgressGuard
+	var tries object.ProgressGuard
 	for {
 		r.Steps.ReadOnly, r.InEvaluation = !r.Write, true
 		var stamp object.Stamp
@@ -110,7 +109,7 @@ func (dp *dispatcher) runHere(r *request.Call, reads *object.ReadSet, load func(
 			return stamp, err
 		}
 		if tries.Stuck(reads) {
-			return object.Stamp{}, progress.ErrStuck
+			return object.Stamp{}, object.ErrStuck
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 )
 
 // Searches reports whether a Rehearsal evaluates an operation.
@@ -110,7 +109,7 @@ func (h *Rehearsal) Run() {
 func (h *Rehearsal) grow(more *object.ReadSet) error {
 	r := request.CallOf(&h.Request)
 	if cold := h.leaves && eval.AddsColdKey(r, h.opts, more); cold {
-		return progress.ErrColdKey
+		return object.ErrColdKey
 	}
 	return h.visitAll(more, len(r.Exec.View.Keys), true)
 }

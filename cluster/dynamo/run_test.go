@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 )
 
 // opPop removes the first fields of a hash, or the last, and answers with them. It asks for one at first.
@@ -69,7 +68,7 @@ func TestOperationThatAlwaysReadsMoreIsEnded(t *testing.T) {
 			}
 			return ""
 		}})
-	if !errors.Is(r.Err, progress.ErrStuck) {
+	if !errors.Is(r.Err, object.ErrStuck) {
 		t.Errorf("after %d tries, the error is %v", tries, r.Err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/recent"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -71,8 +71,8 @@ type Auditor struct {
 	log     *slog.Logger
 	wake    signal
 	counts  *countChecker
-	sums    recent.Recent[Audit] // of the partitions
-	changed []atomic.Bool        // by partition: Changed was called since the last survey
+	sums    stdx.Recent[Audit] // of the partitions
+	changed []atomic.Bool      // by partition: Changed was called since the last survey
 
 	// Used by run only:
 	tasks []*auditTask

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // tierPause is the pause before work is repeated that the storage tier has failed.
@@ -72,7 +72,7 @@ func (c *countChecker) run(ctx context.Context) {
 		limit.setRate(now, c.o.Rate())
 		limit.take(now, uint64(bytes))
 		if wait := limit.wait(now); wait > 0 {
-			_ = sleep.Sleep(ctx, wait)
+			_ = stdx.Sleep(ctx, wait)
 		}
 	}
 	for {
@@ -118,6 +118,6 @@ func (c *countChecker) checkNext(ctx context.Context, pace func(int)) {
 // awaitTier pauses after a failed read from a storage tier, until there is no outage. outage may be nil.
 func awaitTier(ctx context.Context, outage func() error) {
 	for down := true; down && ctx.Err() == nil; down = outage != nil && outage() != nil {
-		_ = sleep.Sleep(ctx, tierPause)
+		_ = stdx.Sleep(ctx, tierPause)
 	}
 }

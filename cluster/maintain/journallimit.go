@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // A journal is measured only when no round has shortened it for journalRounds repair intervals, and for journalPatience at least. Between
@@ -46,7 +46,7 @@ func limitJournals(ctx context.Context, o *AuditOptions) {
 			r.o.Logger.Warn("journals have outgrown their partitions, and were dropped", "partitions", dropped,
 				"next", "start or remove the members that are down; an audit then repairs the replicas")
 		}
-		_ = sleep.Sleep(ctx, max(journalRounds*time.Duration(r.interval.Load()), journalPatience))
+		_ = stdx.Sleep(ctx, max(journalRounds*time.Duration(r.interval.Load()), journalPatience))
 	}
 }
 

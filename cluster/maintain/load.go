@@ -15,7 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/backoff"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -98,7 +98,7 @@ func (j *loadJob) rest(ctx context.Context, err error) {
 		j.o.Load.Logger.Warn("cannot load a partition", "partition", j.partition, "error", err, "next", "check this node's disk and the old owners")
 	}
 	pauses := backoff.Doubling[time.Duration]{First: loadRetry, Longest: loadRetry << maxDoublings}
-	_ = sleep.Sleep(ctx, pauses.Doubled(int(n)-1))
+	_ = stdx.Sleep(ctx, pauses.Doubled(int(n)-1))
 }
 
 func (j *loadJob) endAttempt() {

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/recent"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -59,8 +59,8 @@ type RepairOptions struct {
 // the node's part in the rounds of other nodes. A round gets the replicas in sync and purges dead rows.
 type Repairer struct {
 	o        RepairOptions
-	auditor  *Auditor              // may be nil
-	copies   recent.Recent[[]byte] // of localCopies
+	auditor  *Auditor            // may be nil
+	copies   stdx.Recent[[]byte] // of localCopies
 	wake     signal
 	interval atomic.Int64 // a time.Duration
 	limit    *Bandwidth

@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Await waits until the ring has admitted this node and a member has sent it the cluster's secret. The State then has the ring to
@@ -251,7 +251,7 @@ const spaceEvery = 3 * time.Second
 
 // watchSpace keeps epoch.View.Growth current for the plans that admit nodes, until ctx ends.
 func (m *Membership) watchSpace(ctx context.Context) {
-	for sleep.Sleep(ctx, spaceEvery) == nil {
+	for stdx.Sleep(ctx, spaceEvery) == nil {
 		var growth map[ring.NodeID]float64
 		if c := m.View(); m.Core() != nil && m.mayAdmit(c) {
 			growth = m.askGrowth(c)

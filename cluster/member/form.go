@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Teller reports what a node that does not serve yet is waiting for. news says that the text should be logged at once.
@@ -39,7 +39,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		v := f.Look(at, sightings(view))
 		switch {
 		case v.Refused != nil:
-			_ = sleep.Sleep(ctx, lingerFor)
+			_ = stdx.Sleep(ctx, lingerFor)
 			return c.repairable(v.Refused)
 		case v.Agree != nil:
 			if err := c.agree(v.Agree); err != nil {
@@ -63,7 +63,7 @@ func (c *State) Form(ctx context.Context, failed <-chan error, tell Teller) erro
 		c.obstacles.Store(new(founderObstacles(&v, lost)))
 		tell(strings.Join(append([]string{"waiting for " + v.Waiting()}, v.Odd...), "; ")+lost, told != news)
 		told = news
-		_ = sleep.Sleep(ctx, gather(view.Len()))
+		_ = stdx.Sleep(ctx, gather(view.Len()))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

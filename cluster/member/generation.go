@@ -10,7 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -54,7 +54,7 @@ func (g *generation) announced() uint64 {
 // run raises the generation until ctx ends.
 func (g *generation) run(ctx context.Context, links *peer.Links) {
 	var counted uint64
-	for pause := reportEvery; sleep.Sleep(ctx, sleep.UntilTick(pause)) == nil; {
+	for pause := reportEvery; stdx.Sleep(ctx, stdx.UntilTick(pause)) == nil; {
 		var received uint64
 		for _, s := range links.Stats() {
 			received += s.Received

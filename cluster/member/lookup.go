@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/rondokv/rondo/cluster/ring/founding"
-	"github.com/rondokv/rondo/internal/stdx/dial"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // lookup resolves the founders to addresses in the form that gossip uses. The zero address stands for a name that does not
@@ -31,7 +31,7 @@ func lookup(ctx context.Context, c founding.Charter) []netip.AddrPort {
 			continue
 		}
 		lookups.Go(func() {
-			if ips, err := dial.LookupHost(ctx, host); err == nil {
+			if ips, err := stdx.LookupHost(ctx, host); err == nil {
 				out[i] = netip.AddrPortFrom(ips[0], uint16(n))
 			}
 		})

@@ -18,7 +18,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Options are the hooks of a Membership into the rest of the node. All except BeforeFinish must be set.
@@ -224,7 +224,7 @@ func (m *Membership) follow(ctx context.Context) {
 			return
 		case <-m.poke:
 			m.refresh()
-			_ = sleep.Sleep(ctx, gather(len(*m.linked.Load())))
+			_ = stdx.Sleep(ctx, gather(len(*m.linked.Load())))
 		case <-t.C:
 			for _, s := range m.links.Load().Stats() {
 				if s.Up || s.Failures > failures[s.ID] {

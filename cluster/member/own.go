@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/member/gossip"
-	"github.com/rondokv/rondo/internal/stdx/dial"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -35,7 +35,7 @@ func (c *State) resolveOwn(ctx context.Context, addr, last string, at Here) (str
 		ctx, cancel = context.WithTimeout(ctx, ownLookupFor)
 		defer cancel()
 	}
-	ips, err := dial.LookupHost(ctx, host)
+	ips, err := stdx.LookupHost(ctx, host)
 	switch {
 	case err == nil:
 		return net.JoinHostPort(ips[0].String(), port), nil

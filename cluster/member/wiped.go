@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // ErrWiped is the reason to stop a standalone node at the address of a cluster's member. Its clients would use a second database.
@@ -59,7 +59,7 @@ func (w *wipeCheck) start(ctx context.Context, d *ring.Document) error {
 	}
 	switch {
 	case err == nil && stored == nil:
-		_ = sleep.Sleep(ctx, w.wait)
+		_ = stdx.Sleep(ctx, w.wait)
 		return w.check(d)
 	case w.accepted:
 		return w.store.SaveState(wipedState, nil)
@@ -91,7 +91,7 @@ func (w *wipeCheck) refusal(report gossip.Missing) error {
 
 // watchMissing reports the members without a link to their addresses, and stops this node if such a report is about its own address.
 func (m *Membership) watchMissing(ctx context.Context) {
-	for sleep.Sleep(ctx, sleep.UntilTick(missingEvery)) == nil {
+	for stdx.Sleep(ctx, stdx.UntilTick(missingEvery)) == nil {
 		c := m.view.Load()
 		if c == nil {
 			continue

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/operation/multislot/home"
+	"github.com/rondokv/rondo/cluster/operation/home"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"

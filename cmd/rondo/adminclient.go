@@ -17,7 +17,7 @@ import (
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // adminFlags holds the flags of an admin command.
@@ -103,7 +103,7 @@ func (o *adminFlags) printProgress(body []byte, line string) error {
 const watchEvery = 500 * time.Millisecond
 
 // pause waits until the next query of a watch is due.
-func pause(ctx context.Context) error { return sleep.Sleep(ctx, watchEvery) }
+func pause(ctx context.Context) error { return stdx.Sleep(ctx, watchEvery) }
 
 // aligned aligns the columns of a table whose cells are separated by tabs.
 func aligned(table string) string {

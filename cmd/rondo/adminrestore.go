@@ -16,7 +16,7 @@ import (
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/backup/moment"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 func newAdminRestore(p process) *cobra.Command {
@@ -91,7 +91,7 @@ func (r *ringRestore) begin(ctx context.Context, req adminapi.RestoreRequest) (*
 	if req.At != nil && req.At.IsZero() && req.Replace && !r.asJSON {
 		showing.Go(func() {
 			const first, every = time.Second, 5 * time.Second
-			for began, wait := time.Now(), first; sleep.Sleep(waiting, wait) == nil; wait = every {
+			for began, wait := time.Now(), first; stdx.Sleep(waiting, wait) == nil; wait = every {
 				_, _ = fmt.Fprintf(r.p.out, "waiting for the last writes to be uploaded: %v of up to %v\n", time.Since(began).Round(time.Second), adminapi.LatestTimeout)
 			}
 		})

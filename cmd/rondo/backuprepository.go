@@ -16,7 +16,7 @@ import (
 
 	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // newRepository makes the commands that work on a backup repository without a node.
@@ -203,7 +203,7 @@ func pruneInTurn(ctx context.Context, repo *repository.Repository, policy reposi
 	busy := func(err error, _ time.Duration) bool { return errors.Is(err, repository.ErrBusy) }
 	note := sync.OnceFunc(func() { _, _ = fmt.Fprintln(notes, "Waiting, because another prune is running.") })
 	// With the jitter, two waiting prunes do not meet again. The first pause is 1 to 2 s, and the longest 15 to 30 s.
-	err = sleep.Retry{First: 1500 * time.Millisecond, Longest: 22500 * time.Millisecond, Jitter: 1.0 / 3, While: busy}.Do(ctx, func() error {
+	err = stdx.Retry{First: 1500 * time.Millisecond, Longest: 22500 * time.Millisecond, Jitter: 1.0 / 3, While: busy}.Do(ctx, func() error {
 		done, err = repo.Prune(ctx, policy)
 		if errors.Is(err, repository.ErrBusy) {
 			note()

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/bench/disk"
-	"github.com/rondokv/rondo/internal/machine/cgroup"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/test/testenv"
 )
 
@@ -86,7 +86,7 @@ func TestBenchInACgroup(t *testing.T) {
 			t.Fatal(err)
 		}
 		code, out, errs := command(t, nil, append(args, "--cgroup", "--memory", "1gb", "--rondo", wrapper)...)
-		if err := cgroup.CheckMemoryCgroup(); err != nil {
+		if err := machine.CheckMemoryCgroup(); err != nil {
 			testenv.SkipPart(t, args[1]+" in a cgroup", err.Error())
 			if code != 1 || !strings.Contains(errs, "needs Linux, root") {
 				t.Errorf("%s without cgroups: exit status %d: %s%s", args[1], code, out, errs)

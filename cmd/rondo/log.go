@@ -12,26 +12,25 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/detach"
-	"github.com/rondokv/rondo/internal/stdx/loglimit"
-	"github.com/rondokv/rondo/internal/stdx/logqueue"
+	"github.com/rondokv/rondo/internal/logging"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // nodeLog is the destination of a node's log lines. Its level may change while the node runs.
 type nodeLog struct {
 	*slog.Logger
 	level *slog.LevelVar
-	limit *loglimit.Limiter
-	file  *logFile        // nil: the log goes to a stream that this package does not close
-	queue *logqueue.Queue // in front of file
+	limit *logging.Limiter
+	file  *logFile       // nil: the log goes to a stream that this package does not close
+	queue *logging.Queue // in front of file
 }
 
 // logFilePatience limits the time to open or close log.file, whose disk may hang.
 const logFilePatience = 5 * time.Second
 
 // queued returns a writer that never blocks. It reports dropped lines in the format of the log.
-func queued(out io.Writer, cfg conf.Config) *logqueue.Queue {
-	return logqueue.NewQueue(out, func(dropped int) []byte {
+func queued(out io.Writer, cfg conf.Config) *logging.Queue {
+	return logging.NewQueue(out, func(dropped int) []byte {
 		var line bytes.Buffer
 		slog.New(newLogHandler(&line, cfg, nil)).Warn("lines were dropped, because the reader of the log or its disk was too slow", "dropped", dropped)
 		return line.Bytes()
@@ -58,7 +57,7 @@ func openLog(cfg conf.Config, stderr io.Writer) (*nodeLog, error) {
 		l.queue = queued(l.file, cfg)
 		out = l.queue
 	}
-	l.limit = loglimit.NewLimiter(newLogHandler(out, cfg, &slog.HandlerOptions{Level: l.level}))
+	l.limit = logging.NewLimiter(newLogHandler(out, cfg, &slog.HandlerOptions{Level: l.level}))
 	l.Logger = slog.New(l.limit)
 	return l, nil
 }
@@ -105,7 +104,7 @@ func (l *logFile) Write(p []byte) (int, error) {
 // reopen opens the file by its name, creating it if needed, and closes the previous one. After an error the previous file stays
 // in use.
 func (l *logFile) reopen() error {
-	next, err := detach.DetachWithin(logFilePatience, nil, func() (*os.File, error) {
+	next, err := stdx.DetachWithin(logFilePatience, nil, func() (*os.File, error) {
 		return os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 	})
 	if err != nil {
@@ -120,7 +119,7 @@ func (l *logFile) reopen() error {
 func (l *logFile) close(f *os.File) error {
 	ctx, cancel := context.WithTimeout(context.Background(), logFilePatience)
 	defer cancel()
-	if err := detach.Detach(ctx, nil, f.Close); err != nil {
+	if err := stdx.Detach(ctx, nil, f.Close); err != nil {
 		return fmt.Errorf("log.file: %w", err)
 	}
 	return nil

@@ -20,7 +20,7 @@ import (
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // minTopInterval is longer than nodes keep their samples, so two queries never get the same sample.
@@ -91,7 +91,7 @@ func (t *top) run(ctx context.Context, wait time.Duration) error {
 		return err
 	}
 	for ; ; wait = t.interval {
-		_ = sleep.Sleep(ctx, wait)
+		_ = stdx.Sleep(ctx, wait)
 		s, err := t.sample(ctx)
 		switch {
 		case err != nil && t.once:

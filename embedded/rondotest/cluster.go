@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/node/inprocess"
 )
 
@@ -134,7 +134,7 @@ func (c *Cluster) start(t testing.TB, members ...*member) {
 		t.Fatalf("rondotest: start a node: %v", err)
 	}
 	for !c.connected() {
-		if sleep.Sleep(ctx, 5*time.Millisecond) != nil {
+		if stdx.Sleep(ctx, 5*time.Millisecond) != nil {
 			t.Fatalf("rondotest: the nodes do not reach each other after %v", startWithin)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/writebuffer"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // The limits of level 0, in sublevels.
@@ -97,7 +97,7 @@ func (g *Gate) Run(ctx context.Context, db *pebble.DB) {
 		if g.Level0.Sublevels() >= L0Refuse {
 			wait = gateTick
 		}
-		if sleep.Sleep(ctx, wait) != nil {
+		if stdx.Sleep(ctx, wait) != nil {
 			return
 		}
 		g.Level0.Count(db.Metrics())

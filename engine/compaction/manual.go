@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/upgrade"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Manual starts the compactions that Pebble would not start by itself.
@@ -35,12 +35,12 @@ const (
 // FlattenStaircases compacts each staircase, until ctx ends.
 func (m Manual) FlattenStaircases(ctx context.Context, level0 *Level0) {
 	for seen, wait := 0, staircaseTick; ; {
-		if sleep.Sleep(ctx, wait) != nil {
+		if stdx.Sleep(ctx, wait) != nil {
 			return
 		}
 		sublevels := level0.Sublevels()
 		changed := sublevels != seen
-		seen, wait = sublevels, sleep.UntilTick(staircaseTick)
+		seen, wait = sublevels, stdx.UntilTick(staircaseTick)
 		if changed && sublevels >= StaircaseSteps && cmp.Or(m.Tables.Usable(), m.CanFlush()) == nil {
 			if err := flatten(ctx, m.Tables.DB); err != nil && ctx.Err() == nil {
 				m.Complain("compact level 0: " + damage.OneLine(err))
@@ -98,7 +98,7 @@ func (m Manual) UpgradeTables(ctx context.Context) {
 			return
 		}
 		m.Complain(damage.OneLine(err))
-		if sleep.Sleep(ctx, upgradeRetry) != nil {
+		if stdx.Sleep(ctx, upgradeRetry) != nil {
 			return
 		}
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/rowbuffer"
-	"github.com/rondokv/rondo/engine/verify"
 	"github.com/rondokv/rondo/engine/writebuffer"
 )
 
@@ -351,7 +350,7 @@ func (v *sampler) take(ctx context.Context, tables []layout.Table, step int64) (
 			continue
 		}
 		v.cost += tableCost
-		f, err := verify.OpenTable(v.tables.FS, t.Name, v.tables.Options)
+		f, err := damage.OpenTable(v.tables.FS, t.Name, v.tables.Options)
 		if err == nil {
 			err = f.Sample(positions, v.add)
 			f.Close()

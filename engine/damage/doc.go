@@ -9,6 +9,6 @@
 //   - A read error is not damage, unless the same blocks have been unreadable for minutes.
 //   - A span is durably noted as lost before any of its rows is removed. Reads of a lost span fail until other nodes have sent its rows.
 //
-// Package verify reads the files, and this package decides what the findings mean. The Store makes the writes that note a lost span.
+// The files verify*.go read the store's files, and the others decide what the findings mean. The Store makes the writes that note a lost span.
 // See "Damage" in docs/design/storage.md.
 package damage

@@ -16,8 +16,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
-	"github.com/rondokv/rondo/engine/verify"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // Inspector checks a data directory at Open. It may cut off the end of a log or correct a flipped bit, and changes nothing else.
@@ -93,7 +92,7 @@ func (in *Inspector) Run() error {
 // logTail is a log with bytes after its last whole record.
 type logTail struct {
 	layout.LogFile
-	verify.Log
+	Log
 }
 
 func (in *Inspector) checkManifest() error {
@@ -105,13 +104,13 @@ func (in *Inspector) checkManifest() error {
 	if !desc.Exists {
 		return &CorruptError{File: dir, Offset: -1, Err: errors.New("the store's manifest is missing")}
 	}
-	sc, err := verify.ScanLog(fs, desc.ManifestFilename, 0)
+	sc, err := ScanLog(fs, desc.ManifestFilename, 0)
 	if err != nil {
 		return err
 	}
 	// An edit that was being written at a power failure is no damage: nothing relies on it before it is synced.
-	torn := sc.End == verify.EndShort || sc.End == verify.EndBad && sc.Upto == sc.Size && !in.Last.SameBoot
-	if sc.End == verify.EndClean || torn && !in.Last.Clean {
+	torn := sc.End == EndShort || sc.End == EndBad && sc.Upto == sc.Size && !in.Last.SameBoot
+	if sc.End == EndClean || torn && !in.Last.Clean {
 		return nil
 	}
 	return &CorruptError{File: desc.ManifestFilename, Offset: sc.At, Err: fmt.Errorf("manifest: %s", sc.End)}
@@ -131,7 +130,7 @@ func (in *Inspector) checkLogs() (tail *logTail, err error) {
 		return nil, err
 	}
 	for i, l := range logs {
-		sc, err := verify.ScanLog(in.FS, l.Name, l.Num)
+		sc, err := ScanLog(in.FS, l.Name, l.Num)
 		if err != nil {
 			return nil, err
 		}
@@ -171,14 +170,14 @@ const (
 //   - If the last log is cut off within a record, it is the end.
 //   - Under the same boot no power was lost, so it is damage.
 //   - After a power failure it is a torn tail. Under Always Pebble decides, since its marks are exact then.
-func (in *Inspector) judge(sc verify.Log, at logfs.Position, last bool) verdict {
-	if sc.End == verify.EndClean {
+func (in *Inspector) judge(sc Log, at logfs.Position, last bool) verdict {
+	if sc.End == EndClean {
 		return logWhole
 	}
 	if in.Last.Clean || at.Before(in.Last.Synced) {
 		return logDamaged
 	}
-	if sc.End == verify.EndShort && last {
+	if sc.End == EndShort && last {
 		return logEnds
 	}
 	if in.Last.SameBoot {
@@ -224,7 +223,7 @@ func (in *Inspector) correctBorders(db *pebble.DB) error {
 }
 
 func (in *Inspector) correctBlock(name string, key []byte) error {
-	t, err := verify.OpenTable(in.FS, name, in.PebbleOptions())
+	t, err := OpenTable(in.FS, name, in.PebbleOptions())
 	if err != nil {
 		return err
 	}
@@ -333,7 +332,7 @@ const TornDir = "torn"
 //
 // If it is interrupted, the next start judges the same record and cuts again. First the copies are made durable. Then the later
 // files are removed, because their rows must not follow a gap. Then the first file is shortened, in one rename.
-func (in *Inspector) cut(logs []layout.LogFile, sc verify.Log) error {
+func (in *Inspector) cut(logs []layout.LogFile, sc Log) error {
 	fs, first := in.FS, logs[0]
 	aside := fs.PathJoin(in.Dir, TornDir)
 	if err := in.clearAside(aside, first.Num); err != nil {
@@ -352,18 +351,18 @@ func (in *Inspector) cut(logs []layout.LogFile, sc verify.Log) error {
 	if err := vfs.LimitedCopy(fs, first.Name, prefix, sc.At); err != nil { // it syncs the copy
 		return fmt.Errorf("engine: cut %s: %w", first.Name, err)
 	}
-	if err := statefile.SyncDirIn(fs.OpenDir, aside); err != nil {
+	if err := disk.SyncDirIn(fs.OpenDir, aside); err != nil {
 		return err
 	}
 	for _, l := range slices.Backward(logs[1:]) { // last one first, so that no gap appears
-		if err := errors.Join(fs.Remove(l.Name), statefile.SyncDirIn(fs.OpenDir, in.Rows)); err != nil {
+		if err := errors.Join(fs.Remove(l.Name), disk.SyncDirIn(fs.OpenDir, in.Rows)); err != nil {
 			return fmt.Errorf("engine: set %s aside: %w", l.Name, err)
 		}
 	}
 	if err := fs.Rename(prefix, first.Name); err != nil {
 		return fmt.Errorf("engine: cut %s: %w", first.Name, err)
 	}
-	return errors.Join(statefile.SyncDirIn(fs.OpenDir, in.Rows), statefile.SyncDirIn(fs.OpenDir, aside))
+	return errors.Join(disk.SyncDirIn(fs.OpenDir, in.Rows), disk.SyncDirIn(fs.OpenDir, aside))
 }
 
 // clearAside makes the directory for the copies, and removes those of earlier cuts. Copies of logs from first on are of this cut,

@@ -19,7 +19,6 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/tier"
-	"github.com/rondokv/rondo/engine/verify"
 )
 
 // Tracker is what an open store knows about its damage. Its methods may be called concurrently.
@@ -311,7 +310,7 @@ func (e *damagedEdgeError) Unwrap() []error { return []error{object.ErrCorrupt, 
 
 // readableAround reports an error when the rows cannot be read that a part of a table keeps next to a span.
 func (tr *Tracker) readableAround(fs vfs.FS, name string, part, span object.Span) (err error) {
-	f, err := verify.OpenTable(fs, name, tr.tables.Options)
+	f, err := OpenTable(fs, name, tr.tables.Options)
 	if errors.Is(err, os.ErrNotExist) && !tr.tables.Names()[name] {
 		return nil // a compaction has read all of it
 	}

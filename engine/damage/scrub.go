@@ -20,8 +20,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/tier"
-	"github.com/rondokv/rondo/engine/verify"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Scrub is one pass over the tables, from the newest to the oldest. The caller sets the exported fields.
@@ -122,7 +121,7 @@ func (c *Scrub) each(tables []layout.Table, retry bool) (unreachable []layout.Ta
 func (c *Scrub) awaitTier() (outage bool) {
 	c.Progress(c.done, c.all)
 	for {
-		if sleep.Sleep(c.ctx, scrubNap) != nil {
+		if stdx.Sleep(c.ctx, scrubNap) != nil {
 			return outage
 		}
 		if !c.tables.TierDown() {
@@ -158,7 +157,7 @@ func (c *Scrub) table(t layout.Table) ([]object.Span, error) {
 	if c.tables.Tier != nil {
 		fs = uncachedFS{fs, c.tables.Tier}
 	}
-	f, err := verify.OpenTable(fs, t.Name, c.tables.Options)
+	f, err := OpenTable(fs, t.Name, c.tables.Options)
 	var rows, others []block.Handle
 	if err == nil {
 		defer f.Close()
@@ -192,7 +191,7 @@ func (c *Scrub) table(t layout.Table) ([]object.Span, error) {
 }
 
 // blocks returns the faults of the damaged blocks, by their index. It fails if a block is unreadable and may become readable again.
-func (c *Scrub) blocks(f *verify.Table, t layout.Table, all []block.Handle) (map[int]error, error) {
+func (c *Scrub) blocks(f *Table, t layout.Table, all []block.Handle) (map[int]error, error) {
 	faults := make(map[int]error)
 	var refused []int // by the disk
 	for i, h := range all {
@@ -208,7 +207,7 @@ func (c *Scrub) blocks(f *verify.Table, t layout.Table, all []block.Handle) (map
 			continue
 		case isMediaError(err) && len(refused) < len(all)/2: // with more, the whole device is failing
 			refused = append(refused, i)
-		case errors.Is(err, verify.ErrUnreadable), errors.Is(err, tier.ErrMissing):
+		case errors.Is(err, ErrUnreadable), errors.Is(err, tier.ErrMissing):
 			return nil, err
 		}
 		faults[i] = err
@@ -222,7 +221,7 @@ func (c *Scrub) blocks(f *verify.Table, t layout.Table, all []block.Handle) (map
 
 // whole judges an error that concerns all rows of a table.
 func (c *Scrub) whole(t layout.Table, err error) ([]object.Span, error) {
-	if errors.Is(err, verify.ErrUnreadable) {
+	if errors.Is(err, ErrUnreadable) {
 		return nil, err
 	}
 	c.tracker.damagedBlock(t.Name, err)
@@ -230,7 +229,7 @@ func (c *Scrub) whole(t layout.Table, err error) ([]object.Span, error) {
 }
 
 // spans returns what the damaged blocks of rows cover of what the store reads of the table.
-func (c *Scrub) spans(f *verify.Table, t layout.Table, bad []int) (damaged []object.Span, _ error) {
+func (c *Scrub) spans(f *Table, t layout.Table, bad []int) (damaged []object.Span, _ error) {
 	whole := t.Spans[0]
 	for _, s := range t.Spans {
 		whole = object.Span{Lo: object.MinKey(whole.Lo, s.Lo), Hi: object.MaxKey(whole.Hi, s.Hi)}
@@ -256,7 +255,7 @@ func (c *Scrub) spans(f *verify.Table, t layout.Table, bad []int) (damaged []obj
 }
 
 // block checks a block, and waits until the next may be read.
-func (c *Scrub) block(f *verify.Table, h block.Handle) error {
+func (c *Scrub) block(f *Table, h block.Handle) error {
 	err := f.Check(h)
 	c.Yield()
 	n := int64(h.Length)
@@ -268,7 +267,7 @@ func (c *Scrub) block(f *verify.Table, h block.Handle) error {
 	due := c.began.Add(time.Duration(float64(c.read) / float64(c.Rate) * float64(time.Second)))
 	if ahead := time.Until(due); ahead > scrubNap {
 		c.Progress(c.done, c.all)
-		_ = sleep.Sleep(c.ctx, ahead)
+		_ = stdx.Sleep(c.ctx, ahead)
 	}
 	return errors.Join(err, c.ctx.Err())
 }
@@ -350,7 +349,7 @@ func (c *Scrub) probe(name string) error {
 	if c.missing[name] {
 		return tier.ErrMissing
 	}
-	f, err := verify.OpenTable(uncachedFS{c.tables.FS, c.tables.Tier}, name, c.tables.Options)
+	f, err := OpenTable(uncachedFS{c.tables.FS, c.tables.Tier}, name, c.tables.Options)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/tier"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // BlockSize is the size of a table's blocks of rows.
@@ -185,7 +185,7 @@ func MakeDir(fs vfs.FS, dir string) error {
 		return fmt.Errorf("engine: make %s: %w", dir, err)
 	}
 	for _, parent := range parents {
-		if err := statefile.SyncDirIn(fs.OpenDir, parent); err != nil {
+		if err := disk.SyncDirIn(fs.OpenDir, parent); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@
 //   - Nothing that Pebble calls under its commit lock waits for the disk, except the sync that Options.SyncWrites asks for.
 //
 // The package starts no lasting goroutine. Its owner calls Sync, WriteBack, Prepare and RemoveUnneeded in the background.
-// It does not read logs or tables: see package verify.
+// It does not read logs or tables: see package damage.
 //
 // # Syncs
 //

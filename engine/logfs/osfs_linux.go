@@ -12,18 +12,18 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
-	"github.com/rondokv/rondo/internal/stdx/pinned"
+	"github.com/rondokv/rondo/internal/disk"
 	"github.com/rondokv/rondo/internal/sys"
 )
 
 // osFS is the file system of the operating system. Calls that wait for the disk leave their processor to other goroutines.
 type osFS struct {
 	vfs.FS
-	dir *pinned.Dir
+	dir *disk.Dir
 }
 
 // Pinned is like OS, but reaches the files of dir through its handle.
-func Pinned(dir *pinned.Dir) vfs.FS { return osFS{pinnedFS{dir}, dir} }
+func Pinned(dir *disk.Dir) vfs.FS { return osFS{pinnedFS{dir}, dir} }
 
 // Unwrap returns the file system below.
 func (fs osFS) Unwrap() vfs.FS { return fs.FS }

@@ -5,8 +5,8 @@ package logfs
 import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/internal/stdx/pinned"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // Pinned is like OS, but reaches the files of dir through its handle.
-func Pinned(dir *pinned.Dir) vfs.FS { return pinnedFS{dir} }
+func Pinned(dir *disk.Dir) vfs.FS { return pinnedFS{dir} }

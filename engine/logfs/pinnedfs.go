@@ -8,16 +8,16 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/internal/stdx/pinned"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // OS returns the file system of the operating system.
 func OS() vfs.FS { return Pinned(nil) }
 
 // pinnedFS reaches the files of one directory through its handle. It embeds no vfs.FS, so a new method of Pebble cannot bypass the handle.
-type pinnedFS struct{ dir *pinned.Dir }
+type pinnedFS struct{ dir *disk.Dir }
 
-func through[T any](dir *pinned.Dir, name string, op func(string) (T, error)) (result T, err error) {
+func through[T any](dir *disk.Dir, name string, op func(string) (T, error)) (result T, err error) {
 	err = dir.Do(name, func(name string) (err error) {
 		result, err = op(name)
 		return err
@@ -104,7 +104,7 @@ func (pinnedFS) Unwrap() vfs.FS                       { return vfs.Default }
 // pinnedFile has the operator's path in its errors.
 type pinnedFile struct {
 	vfs.File
-	dir *pinned.Dir
+	dir *disk.Dir
 }
 
 func (f pinnedFile) counted(n int, err error) (int, error) { return n, f.dir.Explain(err) }
@@ -117,7 +117,7 @@ func (f pinnedFile) Sync() error                             { return f.dir.Expl
 func (f pinnedFile) Close() error                            { return f.dir.Explain(f.File.Close()) }
 
 // CheckDir returns an error for the operator if the path of a data directory no longer leads to the open directory. The error is ErrFatal.
-func CheckDir(dir *pinned.Dir) error {
+func CheckDir(dir *disk.Dir) error {
 	if err := dir.Check(); err != nil {
 		return movedError{err}
 	}

@@ -1,10 +1,6 @@
 package lookup
 
-import (
-	"github.com/cockroachdb/pebble/v2/sstable/block"
-
-	"github.com/rondokv/rondo/engine/blockkeys"
-)
+import "github.com/cockroachdb/pebble/v2/sstable/block"
 
 // outline locates the blocks of a table's index. It replaces the index when memory is short: it is some hundred times smaller, and costs a second read.
 type outline struct {
@@ -47,7 +43,7 @@ func (t *Tables) falseMatch(r *blockReader, f *file, k wanted) bool {
 		return false
 	}
 	entry, ok := t.indexEntry(r, f, index, k.whole)
-	return ok && blockkeys.BlockLacks(f.reader.UserProperties, entry.Props, k.whole)
+	return ok && BlockLacks(f.reader.UserProperties, entry.Props, k.whole)
 }
 
 // indexEntry is descend with the properties of the block, which are valid until r reads again.

@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"math/bits"
 
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/offheap"
 )
@@ -28,7 +28,7 @@ type Cache struct {
 
 // New returns a cache that uses about capacity bytes at most. Close gives them back. parent is for DropChildren; nil: no key has one.
 func New(capacity int64, parent ParentLen) *Cache {
-	return NewSharded(capacity, sizing.Defaults(cores.LimitCores()).RowCacheShards, parent)
+	return NewSharded(capacity, sizing.Defaults(machine.LimitCores()).RowCacheShards, parent)
 }
 
 // shardsOf returns a power of two near the wanted number, with which a shard is neither too small nor too large.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 const (
@@ -242,7 +242,7 @@ func (f claimFile) write(site Site) error {
 	if err != nil {
 		return err
 	}
-	return statefile.SyncDirIn(site.FS.OpenDir, site.FS.PathDir(name))
+	return disk.SyncDirIn(site.FS.OpenDir, site.FS.PathDir(name))
 }
 
 // newClaimFile makes the tier's directory and the anchor, and returns a claim for a new store id.
@@ -256,7 +256,7 @@ func newClaimFile(site Site) (claimFile, error) {
 		return claimFile{}, err
 	}
 	info, err := anchor.Stat()
-	err = errors.Join(err, anchor.Close(), statefile.SyncDirIn(site.FS.OpenDir, site.Dir))
+	err = errors.Join(err, anchor.Close(), disk.SyncDirIn(site.FS.OpenDir, site.Dir))
 	if err != nil {
 		return claimFile{}, err
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 const (
@@ -108,6 +108,6 @@ func (c *collector) unused() (map[ObjectID]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.fs.dropUsed(unused)                                              // a copied stub may have been opened and removed meanwhile
-	return unused, statefile.SyncDirIn(c.site.FS.OpenDir, c.site.Rows) // a power cut must not bring back a replaced stub
+	c.fs.dropUsed(unused)                                         // a copied stub may have been opened and removed meanwhile
+	return unused, disk.SyncDirIn(c.site.FS.OpenDir, c.site.Rows) // a power cut must not bring back a replaced stub
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/xxh3"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // tableFS shows stubs as whole tables, and knows which objects the store and the open files use.
@@ -138,7 +138,7 @@ func (fs *tableFS) replace(name string, stub Stub) error {
 	for _, f := range open {
 		f.reopen()
 	}
-	return statefile.SyncDirIn(fs.FS.OpenDir, fs.PathDir(name))
+	return disk.SyncDirIn(fs.FS.OpenDir, fs.PathDir(name))
 }
 
 // note records what a name stands for, and returns its open files.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // flaky delays or fails every nth read. A read that fails or is cancelled spoils its buffer.
@@ -22,7 +22,7 @@ type flaky struct {
 
 func (f *flaky) ReadAt(ctx context.Context, _ string, p []byte, _ int64) (err error) {
 	if f.reads.Add(1)%f.nth == 0 {
-		if err = sleep.Sleep(ctx, f.delay); err == nil {
+		if err = stdx.Sleep(ctx, f.delay); err == nil {
 			err = f.err
 		}
 	}

@@ -14,10 +14,9 @@ import (
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/layout"
-	"github.com/rondokv/rondo/engine/logfilter"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/rowbuffer"
-	"github.com/rondokv/rondo/internal/stdx/parallel"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -87,7 +86,7 @@ func (w *Buffer) Drain(first, last int) error { return w.drainSlowly(first, last
 // drainSlowly drains a few slots at a time, so that others have their turn. Each sorter of a part gets a goroutine.
 func (w *Buffer) drainSlowly(first, last int, which drained) error {
 	errs := make([]error, w.sorters.perPart)
-	parallel.Parallel(len(errs), func(i int) {
+	stdx.Parallel(len(errs), func(i int) {
 		p := w.Worker(which == allRows)
 		for at := first + i*pacedSlots; at <= last && errs[i] == nil; at += len(errs) * pacedSlots {
 			errs[i] = w.lockAndDrain(at, min(last, at+pacedSlots-1), which)
@@ -280,7 +279,7 @@ func (d *drainer) slot(slot int) {
 	for _, o := range d.order {
 		if d.b == nil {
 			d.b = d.w.DB.NewBatchWithSize(d.size)
-			d.err = errors.Join(d.err, logfilter.MarkUnlogged(d.b)) // the log has these rows as entries
+			d.err = errors.Join(d.err, MarkUnlogged(d.b)) // the log has these rows as entries
 		}
 		r := &d.rows[o.row]
 		if r.row == nil {

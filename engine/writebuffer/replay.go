@@ -18,7 +18,6 @@ import (
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/rowbuffer"
-	"github.com/rondokv/rondo/engine/verify"
 )
 
 // Replay says what a start replays, and how.
@@ -52,7 +51,7 @@ func (w *Buffer) Replay(r Replay) error {
 		w.Logs.Kept().Add(l.Num)
 		p.log = l.Num
 		err := replayLog(r.FS, l, logTarget{p.add, p.remove})
-		if errors.Is(err, verify.ErrUnreadable) {
+		if errors.Is(err, damage.ErrUnreadable) {
 			return fmt.Errorf("engine: %s: %w", l.Name, err)
 		}
 		if err != nil {
@@ -82,7 +81,7 @@ type logTarget struct {
 }
 
 func replayLog(fs vfs.FS, l layout.LogFile, to logTarget) error {
-	f, err := verify.OpenUncached(fs, l.Name)
+	f, err := damage.OpenUncached(fs, l.Name)
 	if err != nil {
 		return err
 	}
@@ -91,7 +90,7 @@ func replayLog(fs vfs.FS, l layout.LogFile, to logTarget) error {
 	var buf bytes.Buffer
 	for {
 		rec, err := r.Next()
-		if errors.Is(err, io.EOF) && !errors.Is(err, verify.ErrUnreadable) {
+		if errors.Is(err, io.EOF) && !errors.Is(err, damage.ErrUnreadable) {
 			return nil
 		}
 		if err == nil {

@@ -1,3 +1,3 @@
 // Package backoff computes pauses that double. It is pure: the caller keeps the state, adds jitter and waits.
-// A loop that only repeats a failed call uses sleep.Retry.
+// A loop that only repeats a failed call uses stdx.Retry.
 package backoff

@@ -21,8 +21,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"github.com/rondokv/rondo/internal/stdx/dial"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -128,7 +127,7 @@ func (e Endpoint) host() string {
 
 // Dial opens a connection, with TLS if the URL asks for it. It does not log in.
 func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
-	d := dial.NewDialer(ctx, e.Addr)
+	d := stdx.NewDialer(ctx, e.Addr)
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	plain, err := d.DialContext(ctx, "tcp", e.Addr)
@@ -213,7 +212,7 @@ func Exec(ctx context.Context, pipeline redis.Pipeliner) []redis.Cmder {
 // Retry calls idempotent work until it succeeds, fails with an error that is not Transient, or has failed for two minutes.
 func Retry(ctx context.Context, work func() error) error {
 	again := func(err error, failingFor time.Duration) bool { return Transient(err) && failingFor <= patience }
-	err := sleep.Retry{First: 20 * time.Millisecond, Longest: time.Second, While: again}.Do(ctx, work)
+	err := stdx.Retry{First: 20 * time.Millisecond, Longest: time.Second, While: again}.Do(ctx, work)
 	if !Transient(err) {
 		return err
 	}

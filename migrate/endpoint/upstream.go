@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // ErrCutOff means that a server is a replica that gets no changes from its master. It still serves its old data, also to its own replicas.
@@ -45,7 +45,7 @@ func (s *Server) AwaitMaster(ctx context.Context, waiting func()) error {
 				return shard.cutOff()
 			}
 			waiting()
-			if err := sleep.Sleep(ctx, 100*time.Millisecond); err != nil {
+			if err := stdx.Sleep(ctx, 100*time.Millisecond); err != nil {
 				return err
 			}
 		}

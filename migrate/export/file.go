@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 )
 
 // File is the file of an export.
@@ -93,5 +93,5 @@ func (f File) publish(temporary string) error {
 			return err
 		}
 	}
-	return statefile.SyncDir(filepath.Dir(f.Path))
+	return disk.SyncDir(filepath.Dir(f.Path))
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/backoff"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/migrate/endpoint"
 )
 
@@ -54,7 +54,7 @@ func (r *Replica) SnapshotPath() string { return filepath.Join(r.dir, "snapshot.
 // 0 stands for that of the snapshot.
 func (r *Replica) Resume(from int64) (found bool, err error) {
 	var h history
-	if found, err = statefile.ReadJSON(HistoryPath(r.dir), &h); !found {
+	if found, err = disk.ReadJSON(HistoryPath(r.dir), &h); !found {
 		return false, err
 	}
 	return true, r.open(h, max(from, h.Offset))
@@ -85,7 +85,7 @@ func (r *Replica) Download(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := statefile.WriteJSON(HistoryPath(r.dir), r.link.at); err != nil {
+	if err := disk.WriteJSON(HistoryPath(r.dir), r.link.at); err != nil {
 		return err
 	}
 	return r.open(r.link.at, r.link.at.Offset)
@@ -134,7 +134,7 @@ func (r *Replica) Reconnect(ctx context.Context) error {
 	}
 	r.link = l
 	r.id.Store(&l.at.ID)
-	return statefile.WriteJSON(HistoryPath(r.dir), history{l.at.ID, r.snapshotAt})
+	return disk.WriteJSON(HistoryPath(r.dir), history{l.at.ID, r.snapshotAt})
 }
 
 // Receive writes the stream to the spool until the context ends, and reconnects for as long as it takes. It reports the offset that
@@ -153,7 +153,7 @@ func (r *Replica) Receive(ctx context.Context, applied func() int64) error {
 			}
 			trouble := err
 			r.Trouble.Store(&trouble)
-			_ = sleep.Sleep(ctx, pause)
+			_ = stdx.Sleep(ctx, pause)
 			err = r.Reconnect(ctx)
 		}
 		r.Trouble.Store(nil)

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -70,7 +70,7 @@ func (c *Canary) Close() {
 
 func (c *Canary) run(level quorum.Level) {
 	var s streak
-	for c.publish(level, s.err()) && sleep.Sleep(c.ctx, roundPause) == nil {
+	for c.publish(level, s.err()) && stdx.Sleep(c.ctx, roundPause) == nil {
 		keys := 1
 		if s.rounds > 0 {
 			keys = roundKeys

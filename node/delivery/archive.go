@@ -22,8 +22,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/backoff"
-	"github.com/rondokv/rondo/internal/stdx/longlock"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // ArchiveOptions connect an Archive to its repository and its cluster.
@@ -108,7 +107,7 @@ type Archive struct {
 	wake     chan struct{} // the setting has changed
 	backedUp chan struct{} // see BackedUp
 
-	uploading longlock.LongMutex     // gives the segments their order, and guards the next three fields
+	uploading stdx.LongMutex         // gives the segments their order, and guards the next three fields
 	repo      *repository.Repository // nil until it was opened
 	reporter  *repository.Reporter
 	rival     object.HLC // the observed time in the first live report of another process; archive.Forever once that report has changed
@@ -279,7 +278,7 @@ func (a *Archive) Finish(ctx context.Context) error {
 		if _, err := a.advance(); err != nil {
 			return err
 		}
-		if a.current().Until() >= end || sleep.Sleep(ctx, finishPause) != nil {
+		if a.current().Until() >= end || stdx.Sleep(ctx, finishPause) != nil {
 			break
 		}
 	}
@@ -302,7 +301,7 @@ func (a *Archive) runWhileOn(ctx context.Context) {
 	loops.Go(func() { a.watchCoverage(ctx) })
 	loops.Go(func() { a.spreadNews(ctx) })
 	loops.Go(func() { // apart, since the outbox must not fill the disk while the repository hangs
-		for last := (time.Time{}); ctx.Err() == nil; _ = sleep.Sleep(ctx, uploadPause) {
+		for last := (time.Time{}); ctx.Err() == nil; _ = stdx.Sleep(ctx, uploadPause) {
 			if time.Since(last) < idlePause && a.idle() {
 				continue
 			}
@@ -312,7 +311,7 @@ func (a *Archive) runWhileOn(ctx context.Context) {
 			}
 		}
 	})
-	for sleep.Sleep(ctx, retryPause) == nil {
+	for stdx.Sleep(ctx, retryPause) == nil {
 		off, err := a.advance()
 		if err != nil {
 			a.fail(err)
@@ -632,6 +631,6 @@ func (s *patientSink) Deliver(records []outbox.Record) error {
 	}
 	pause := time.Duration(s.pause.Load())
 	s.pause.Store(int64(backoff.Doubling[time.Duration]{First: retryPause, Longest: maxFailurePause}.Next(pause)))
-	_ = sleep.Sleep(s.ctx, pause/2+rand.N(pause/2+1))
+	_ = stdx.Sleep(s.ctx, pause/2+rand.N(pause/2+1))
 	return err
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/backoff"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // ArchiveStatus describes the continuous backup, as one node sees it.
@@ -158,7 +158,7 @@ const newsMark = 0xff
 
 // spreadNews exchanges news with random members, until ctx ends.
 func (a *Archive) spreadNews(ctx context.Context) {
-	for self := a.current().Node; sleep.Sleep(ctx, newsPause) == nil; {
+	for self := a.current().Node; stdx.Sleep(ctx, newsPause) == nil; {
 		members := a.Core.Ring().Members()
 		if len(members) < 2 {
 			continue

@@ -1,2 +1,2 @@
-// Package driver runs the relays of a node's outbox with goroutines, timers, the store and the links.
+// Package delivery runs the relays of a node's outbox with goroutines, timers, the store and the links.
 package delivery

@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Node is the outbox.Host of a running node.
@@ -75,7 +75,7 @@ type runner struct {
 // run returns when ctx has ended.
 func (r *runner) run(ctx context.Context) {
 	for err := r.relay.Load(); err != nil; err = r.relay.Load() {
-		if r.fail(err); sleep.Sleep(ctx, retryPause) != nil {
+		if r.fail(err); stdx.Sleep(ctx, retryPause) != nil {
 			return
 		}
 	}
@@ -93,9 +93,9 @@ func (r *runner) repeat(ctx context.Context, pause time.Duration, step func() (m
 		switch more, err := step(); {
 		case err != nil:
 			r.fail(err)
-			_ = sleep.Sleep(ctx, retryPause)
+			_ = stdx.Sleep(ctx, retryPause)
 		case !more:
-			_ = sleep.Sleep(ctx, pause-time.Since(began))
+			_ = stdx.Sleep(ctx, pause-time.Since(began))
 			r.awaitRecords(ctx)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/feed"
 )
@@ -55,7 +55,7 @@ func (f *Feed) announceGaps(ctx context.Context, sink feed.Sink) {
 			return
 		}
 		ended := outbox.ID{HLC: f.Core.Now(), Node: self}
-		if sleep.Sleep(ctx, resetPause) != nil || sink.Reset(ended) != nil { // it fails only if the node is stopping
+		if stdx.Sleep(ctx, resetPause) != nil || sink.Reset(ended) != nil { // it fails only if the node is stopping
 			return
 		}
 		f.gap.announced(version)
@@ -65,7 +65,7 @@ func (f *Feed) announceGaps(ctx context.Context, sink feed.Sink) {
 // Drain waits until this node has delivered its events, or ctx ends. Its peers would deliver them only after their patience.
 func (f *Feed) Drain(ctx context.Context) {
 	for f.relay.Section.Stats().Undelivered != 0 && ctx.Err() == nil {
-		_ = sleep.Sleep(ctx, f.ownPause/4)
+		_ = stdx.Sleep(ctx, f.ownPause/4)
 	}
 }
 
@@ -110,7 +110,7 @@ func (h feedHost) Pause(reason error) bool {
 	if h.ctx.Err() == nil {
 		h.fail(reason)
 	}
-	return sleep.Sleep(h.ctx, retryPause/4) == nil
+	return stdx.Sleep(h.ctx, retryPause/4) == nil
 }
 
 // feedAppend makes a request.Recoverable of an append. It is a transaction, so it needs neither a renewal nor a repeat.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/internal/stdx/loglimit"
+	"github.com/rondokv/rondo/internal/logging"
 	"github.com/rondokv/rondo/internal/version"
 	"github.com/rondokv/rondo/node"
 )
@@ -66,7 +66,7 @@ func run(ctx context.Context, cfg conf.Config, named sources, logger *slog.Logge
 	level := new(slog.LevelVar)
 	level.Set(cfg.LogLevel)
 	defer level.Set(silent) // a failed store leaves goroutines behind
-	handler := loglimit.NewLimiter(levelFilter{cmp.Or(logger, slog.New(slog.DiscardHandler)).Handler(), level})
+	handler := logging.NewLimiter(levelFilter{cmp.Or(logger, slog.New(slog.DiscardHandler)).Handler(), level})
 	defer handler.Close()
 	o := node.Options{Log: slog.New(handler), LogLevel: level, Out: io.Discard, Version: version.Number, Source: named.source, Embedded: true}
 	return node.Run(ctx, node.LimitClients(cfg, o.Log), o, ready)

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/node/sentinel/choice"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
@@ -134,7 +134,7 @@ func (s *Sentinel) update() {
 func (s *Sentinel) Stop(ctx context.Context) {
 	s.stopping.Store(true)
 	if s.o.Directory.hasClientsToMove() {
-		_ = sleep.Sleep(ctx, moveNotice+3*updateEvery)
+		_ = stdx.Sleep(ctx, moveNotice+3*updateEvery)
 	}
 	s.conns.Stop()
 	_ = s.o.Listener.Close() // the accept loop reports errors that matter

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/rows/draft"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -83,7 +82,7 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 	x.within = inputWithin(x.in, stamp, random)
 	x.within.IDTime = x.idTime
 	var pages []object.ElementRef // of the strings that the command has tried to read
-	var tries progress.ProgressGuard
+	var tries object.ProgressGuard
 	for try := 0; ; try++ {
 		if x.guesses.stalled(try) {
 			return resp.Value{}, errNotInView
@@ -144,8 +143,8 @@ func (x *evaluation) loadStrings(lacking []object.ElementRef) ([]object.ElementR
 	return pages, x.load()
 }
 
-// stuckReply is the reply of a command that a progress.Guard has ended.
-func stuckReply() resp.Value { return resp.Error("ERR " + progress.ErrStuck.Error()).Value() }
+// stuckReply is the reply of a command that an object.ProgressGuard has ended.
+func stuckReply() resp.Value { return resp.Error("ERR " + object.ErrStuck.Error()).Value() }
 
 // eval evaluates a command on what the drafts at place show.
 func (x *evaluation) eval(op Op) resp.Value {

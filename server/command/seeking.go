@@ -7,7 +7,6 @@ import (
 	"sort"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 	"github.com/rondokv/rondo/datatype/stream"
 	"github.com/rondokv/rondo/resp"
 )
@@ -105,7 +104,7 @@ func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 	}
 	s.in, s.v, s.m = in, v, m
 	defer func() { s.in, s.v, s.m, s.writes = nil, nil, nil, nil }()
-	var tries progress.ProgressGuard
+	var tries object.ProgressGuard
 	for {
 		s.round++
 		s.used = make([]object.ElementRef, 0, len(s.reads)+4) // the driver may still hold reads

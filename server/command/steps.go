@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -110,7 +109,7 @@ func (s *Steps) step(op Op, reads *object.ReadSet, random uint64) resp.Value {
 // end ends the evaluation if rows could not be loaded.
 func (s *Steps) end(err error) {
 	if err != nil {
-		leaves := errors.Is(err, object.ErrElsewhere) || errors.Is(err, progress.ErrColdKey) && s.p != nil && s.p.reach == ReachTry
+		leaves := errors.Is(err, object.ErrElsewhere) || errors.Is(err, object.ErrColdKey) && s.p != nil && s.p.reach == ReachTry
 		panic(more{again: !leaves})
 	}
 }

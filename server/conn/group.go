@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/loglimit"
+	"github.com/rondokv/rondo/internal/logging"
 )
 
 // Handler serves one connection. Its methods are called on the connection's goroutine.
@@ -100,7 +100,7 @@ type Group struct {
 	tls      *TLSOptions
 	log      *slog.Logger
 
-	handshakes loglimit.Handshakes
+	handshakes logging.Handshakes
 
 	readBuffers sync.Pool // of *[]byte with readRoom bytes
 	inputs      sync.Pool // of *input

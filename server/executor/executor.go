@@ -19,10 +19,10 @@ import (
 	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/counter"
 	"github.com/rondokv/rondo/server/push"
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/server/stats"
 	"github.com/rondokv/rondo/server/tracking"
 )
 
@@ -67,8 +67,8 @@ type Options struct {
 	StoodStill func() bool
 	// Now reads a monotonic clock, in ns.
 	Now    func() int64
-	Totals *counter.Counters
-	Levels *counter.Levels
+	Totals *stats.Counters
+	Levels *stats.Levels
 	Log    *slog.Logger
 }
 
@@ -269,7 +269,7 @@ func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consist
 	if x.Silent || x.InTurn { // only a pop whose outcome is known can be given back
 		t.client = nil
 	}
-	t.level = counter.LevelIndex(levelOf(levels, t.write))
+	t.level = stats.LevelIndex(levelOf(levels, t.write))
 	if x.Tracking.NoLoop() {
 		t.noLoop = x.Tracking
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/consistency"
-	"github.com/rondokv/rondo/server/counter"
 	"github.com/rondokv/rondo/server/routing/topology"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // fakeNode evaluates each call on no keys, and counts the calls of Finish.
@@ -38,7 +38,7 @@ func (okOp) Eval(*object.Input, *object.View, *object.Mutation) resp.Value { ret
 
 func newExecutor(n Node) *Executor {
 	x := New(NewShared(Options{
-		Node: n, Totals: new(counter.Counters), Levels: new(counter.Levels), Log: slog.New(slog.DiscardHandler),
+		Node: n, Totals: new(stats.Counters), Levels: new(stats.Levels), Log: slog.New(slog.DiscardHandler),
 	}), nil, false)
 	x.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1}).Topology()
 	level := quorum.Choice{Level: quorum.Quorum}

@@ -13,10 +13,9 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/counter"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // Replies that the server needs too.
@@ -59,7 +58,7 @@ func (x *Executor) Fail(t *Step, err error) Result {
 	_, unavailable := errors.AsType[*quorum.UnavailableError](err)
 	_, timeout := errors.AsType[*request.TimeoutError](err)
 	switch {
-	case counter.LevelAt(int(t.level)).Level == quorum.Linear && (recovery.Transient(err) || timeout && !t.write):
+	case stats.LevelAt(int(t.level)).Level == quorum.Linear && (recovery.Transient(err) || timeout && !t.write):
 		counts.Unavailable.Add(1)
 		return failure(resp.NoMajority(x.clusterPort), NotStored)
 	case errors.Is(err, errGivenUp):
@@ -149,8 +148,8 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 		return errTooLarge, true
 	case errors.Is(err, object.ErrMemory):
 		return errMemory, true
-	case errors.Is(err, progress.ErrStuck):
-		return resp.Error("ERR " + progress.ErrStuck.Error()), true
+	case errors.Is(err, object.ErrStuck):
+		return resp.Error("ERR " + object.ErrStuck.Error()), true
 	case errors.As(err, &coded):
 		return coded, true
 	case errors.Is(err, ask.ErrClosed):

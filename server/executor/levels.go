@@ -5,7 +5,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/prefix"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/routing/topology"
@@ -22,7 +21,7 @@ type Rule struct {
 // Policy holds a server's levels, for connections and users that choose none. It is immutable.
 type Policy struct {
 	Defaults consistency.Levels
-	Rules    prefix.PrefixTable[Rule]
+	Rules    object.PrefixTable[Rule]
 }
 
 // Levels are the consistency levels of a connection. For reads and for writes, the first of these that sets a level counts: Force, the

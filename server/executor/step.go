@@ -10,8 +10,8 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/counter"
 	"github.com/rondokv/rondo/server/push"
+	"github.com/rondokv/rondo/server/stats"
 	"github.com/rondokv/rondo/server/tracking"
 )
 
@@ -35,7 +35,7 @@ type Step struct {
 	batched   command.MemberState
 	published object.HLC // the stamp of the latest evaluation whose events were published
 	effects   *effects   // from the reply of a home, until they are published
-	level     uint8      // counter.LevelIndex
+	level     uint8      // stats.LevelIndex
 	write     bool
 	// grouped marks the step of a Group.
 	grouped bool
@@ -57,7 +57,7 @@ func (t *Step) Op() command.Op { return t.op }
 // Err returns the error of the node. If there is one, Reply is invalid until Executor.Complete.
 func (t *Step) Err() error { return t.call.Err }
 
-// Level returns the counter.LevelIndex of the step's level; 0 if it has not run.
+// Level returns the stats.LevelIndex of the step's level; 0 if it has not run.
 func (t *Step) Level() uint8 { return t.level }
 
 // Linear reports whether the step has run at LINEAR.
@@ -159,9 +159,9 @@ func (t *Step) compound(keys []object.KeyRef) bool {
 
 func (t *Step) kind() int {
 	if t.write {
-		return counter.Write
+		return stats.Write
 	}
-	return counter.Read
+	return stats.Read
 }
 
 // The node calls the methods below.

@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/counter"
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/stats"
 )
@@ -128,7 +127,7 @@ func (r *Reporter) collectCommands(w metricWriter) {
 
 // collectLevels writes the metrics of the consistency levels that were used.
 func (r *Reporter) collectLevels(w metricWriter) {
-	r.src.Levels.Each(func(kind string, level quorum.Choice, l *counter.Level) {
+	r.src.Levels.Each(func(kind string, level quorum.Choice, l *stats.Level) {
 		w.labels = prometheus.Labels{"kind": kind, "level": level.String()}
 		w.latency("operation_latency_seconds", "How long clients waited for an operation on keys inside the server, by kind and consistency level; "+
 			"those of a pipeline wait for their chunk.", l.Latency.Snapshot())

@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/counter"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // rondo shows facts that Redis has no fields for.
@@ -84,7 +84,7 @@ func (r *reply) ring() {
 func (r *reply) consistency() {
 	levels := r.Levels
 	r.Text("level_default", "read="+levels.Read.String()+",write="+levels.Write.String())
-	r.src.Levels.Each(func(kind string, level quorum.Choice, l *counter.Level) {
+	r.src.Levels.Each(func(kind string, level quorum.Choice, l *stats.Level) {
 		h := l.Latency.Snapshot()
 		r.Text("level_"+kind+"_"+level.String(), fmt.Sprintf(
 			"operations=%d,unavailable=%d,timeouts=%d,overloaded=%d,usec_per_operation=%.2f,p50=%.3f,p99=%.3f",

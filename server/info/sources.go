@@ -8,7 +8,6 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/conn"
-	"github.com/rondokv/rondo/server/counter"
 	"github.com/rondokv/rondo/server/push"
 	"github.com/rondokv/rondo/server/quota"
 	"github.com/rondokv/rondo/server/routing/topology"
@@ -32,8 +31,8 @@ type Sources struct {
 	Tracker *tracking.Tracker
 	Scripts *script.Engine
 
-	Totals   *counter.Counters
-	Levels   *counter.Levels
+	Totals   *stats.Counters
+	Levels   *stats.Levels
 	Commands []Command
 	// Admission describes the commands that run, and the commands that wait to begin.
 	Admission func() admission.Stats

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/pprof/profile"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Sampling of waits: one contention of a mutex in mutexFraction, and one blocking for every blockRateNanos spent blocked.
@@ -75,7 +75,7 @@ func (c counted) serveGrowth(r *http.Request, p *pprof.Profile, span time.Durati
 	if err != nil {
 		return failure(err)
 	}
-	_ = sleep.Sleep(r.Context(), span) // a client that closes its side of the connection ends the profile early
+	_ = stdx.Sleep(r.Context(), span) // a client that closes its side of the connection ends the profile early
 	after, err := snapshot(p)
 	if err != nil {
 		return failure(err)

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // maxSymbolRequest limits the list of addresses in one request.
@@ -89,7 +89,7 @@ func recording(start func(io.Writer) error, stop func(), usual time.Duration) pa
 		if err := start(&out); err != nil {
 			return failure(err)
 		}
-		_ = sleep.Sleep(r.Context(), span) // a client that closes its side of the connection ends the profile early
+		_ = stdx.Sleep(r.Context(), span) // a client that closes its side of the connection ends the profile early
 		stop()
 		return http.StatusOK, out.Bytes()
 	}

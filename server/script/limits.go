@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/rondokv/rondo/internal/machine/cores"
+	process "github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/lua"
@@ -112,7 +112,7 @@ func (b *budget) poll() error {
 	}
 	b.polls++
 	if b.polls%pollsOnOneCore == 0 && time.Duration(b.engine.opt.Now()-b.began) > longestOnOneCore {
-		cores.UseAllCores()
+		process.UseAllCores()
 	}
 	return nil
 }

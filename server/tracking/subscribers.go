@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/server/command"
 )
 
@@ -139,7 +139,7 @@ func (ss *subscribers) run(done <-chan struct{}, node Node, layout command.Layou
 		select {
 		case <-done:
 			return
-		case <-sleep.Tick(checkInterval):
+		case <-stdx.Tick(checkInterval):
 		}
 		if ss.count.Load() > 0 {
 			ss.checkExpiries(layout)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/server/routing/topology"
 )
 
@@ -28,7 +28,7 @@ func (t *Tracker) Run(done <-chan struct{}) {
 func (t *Tracker) watchNode(done <-chan struct{}) {
 	view := t.topology.Topology()
 	checkedStale := time.Now()
-	for tick := sleep.Tick(checkInterval); ; {
+	for tick := stdx.Tick(checkInterval); ; {
 		select {
 		case <-done:
 			return
@@ -36,7 +36,7 @@ func (t *Tracker) watchNode(done <-chan struct{}) {
 			t.Deliver()
 			continue
 		case <-tick:
-			tick = sleep.Tick(checkInterval)
+			tick = stdx.Tick(checkInterval)
 		}
 		t.Deliver() // it forgets the outboxes of closed connections
 		now := t.topology.Topology()
@@ -82,7 +82,7 @@ func (t *Tracker) watchPeers(done <-chan struct{}) {
 		select {
 		case <-done:
 			return
-		case <-sleep.Tick(staleInterval):
+		case <-stdx.Tick(staleInterval):
 		}
 		if t.Clients() > 0 && !t.node.Heard() {
 			t.invalidateIf(func(object.KeyRef) bool { return true })

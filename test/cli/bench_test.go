@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/bench"
-	"github.com/rondokv/rondo/internal/machine/cgroup"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/test/testenv"
 )
 
@@ -211,7 +211,7 @@ func TestBenchCacheCalibratesTheLimit(t *testing.T) {
 func TestBenchSteady(t *testing.T) {
 	code, out, errs := command(t, nil, "bench", "steady", "--run", "join", "--scale", "0.001", "--rates", "200", "--duration", "300ms",
 		"--idle-limit", "1ms", "--temp-dir", t.TempDir())
-	if err := cgroup.CheckMemoryCgroup(); err != nil {
+	if err := machine.CheckMemoryCgroup(); err != nil {
 		if code != 1 || !strings.Contains(errs, "needs Linux, root") {
 			t.Errorf("without cgroups, exit status %d: %s%s", code, out, errs)
 		}

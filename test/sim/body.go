@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/operation/multislot/home"
+	"github.com/rondokv/rondo/cluster/operation/home"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	product "github.com/rondokv/rondo/server/command"

@@ -3,7 +3,7 @@ package sim
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/operation/multislot/home"
+	"github.com/rondokv/rondo/cluster/operation/home"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"

@@ -7,7 +7,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/rows/journal"
-	"github.com/rondokv/rondo/cluster/rows/merkle"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -55,7 +54,7 @@ func (r *replicaRows) clear(key string) object.Stamp {
 
 func (j *journals) read(n *node, p int) *replicaRows {
 	slots := n.w.ring.SlotsPerPartition()
-	r, hasher := &replicaRows{rows: map[string]rowVersion{}, databases: map[uint8]object.Stamp{}}, merkle.NewHasher(merkle.Secret(n.w.secret))
+	r, hasher := &replicaRows{rows: map[string]rowVersion{}, databases: map[uint8]object.Stamp{}}, journal.NewHasher(journal.Secret(n.w.secret))
 	var canonical []byte
 	err := rows.Scan(n.store, object.AppendSlotKey(nil, uint16(p*slots)), object.AppendSlotKey(nil, uint16((p+1)*slots)), func(key, row []byte) bool {
 		at, _ := object.ParseRowKey(key)

@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/rows/journal"
-	"github.com/rondokv/rondo/cluster/rows/merkle"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/cluster/wire/audit"
 	"github.com/rondokv/rondo/datatype/object"
@@ -308,7 +307,7 @@ func (c loadCheck) checkElements(key int) {
 // checkRows is part of I57: no loaded row has Own, recent rows have journal entries, and each journal entry names the stored version of a row.
 func (c loadCheck) checkRows() {
 	n, w := c.n, c.n.w
-	entries := journal.Writer{Keys: journal.Of(object.Slot(c.slot(c.part))), Hasher: merkle.NewHasher(merkle.Secret(w.secret))}
+	entries := journal.Writer{Keys: journal.Of(object.Slot(c.slot(c.part))), Hasher: journal.NewHasher(journal.Secret(w.secret))}
 	entries.Window = cmp.Or(w.plan.limits.DeadWindow, 17)
 	stored := map[uint64]bool{}
 	err := rows.Scan(n.store, object.AppendSlotKey(nil, c.slot(c.part)), object.AppendSlotKey(nil, c.slot(c.part+1)), func(key, row []byte) bool {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/operation/multislot/multiread"
+	"github.com/rondokv/rondo/cluster/operation/multiread"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )

@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
-	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -54,7 +53,7 @@ type node struct {
 	clock       *hlc.Clock
 	poller      *poller
 	receipts    *receipt.Log
-	trail       *trail.Trail
+	trail       *receipt.Trail
 	outbox      *outbox.Outbox   // nil in a run without readers
 	lives       map[*node]uint32 // of each peer, as the handshakes of this life have said
 	parts       []*dynamo.Partition
@@ -167,7 +166,7 @@ func (n *node) start() {
 		loseStock(n.store)
 	}
 	n.receipts = receipt.NewLog(n.clock.Read(), keepReceipts)
-	n.trail, n.lives = trail.NewTrail(n.clock.Read()), map[*node]uint32{}
+	n.trail, n.lives = receipt.NewTrail(n.clock.Read()), map[*node]uint32{}
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)

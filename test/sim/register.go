@@ -7,7 +7,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/register"
-	"github.com/rondokv/rondo/cluster/operation/multislot/home"
+	"github.com/rondokv/rondo/cluster/operation/home"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 )

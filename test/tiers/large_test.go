@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/proc"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 	"github.com/rondokv/rondo/test/harness"
 )
 
@@ -120,7 +120,7 @@ func (n largeNode) showProgress(ctx context.Context, phase string) {
 		value, _ := n.Metric("rondo_tier_"+name, "") // the phase fails by itself if the node is down
 		return value / 1e6
 	}
-	for sleep.Sleep(ctx, 20*time.Second) == nil {
+	for stdx.Sleep(ctx, 20*time.Second) == nil {
 		n.t.Logf("  %s: %.0f MB local, %.0f MB remote; since the start %.0f MB down, %.0f MB up",
 			phase, megabytes("local_bytes"), megabytes("remote_bytes"), megabytes("read_bytes_total"), megabytes("written_bytes_total"))
 	}

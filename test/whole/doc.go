@@ -24,7 +24,7 @@
 //
 //   - Computing takes no time. So overload, and races within one step, do not show.
 //   - A frozen node exchanges no data, but its timers go on.
-//   - Virtual time stops while a goroutine waits for a mutex. See package longlock. A disk can be slow only with the build tag slowdisk.
+//   - Virtual time stops while a goroutine waits for a mutex. See stdx.LongMutex. A disk can be slow only with the build tag slowdisk.
 //   - Addresses are IP addresses. Name servers, the Unix socket, MIGRATE, S3 and signals are not simulated.
 //   - With Options.Backups, the disks are real directories, which lose nothing in a power cut.
 package whole

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/test/harness"
 	"github.com/rondokv/rondo/test/ledger"
 	"github.com/rondokv/rondo/test/testseed"
@@ -282,6 +282,6 @@ func onEachNode(c *whole.Cluster, run func(client *whole.Client, node int)) {
 
 // usage describes the real cost of the test so far.
 func usage() string {
-	used, _ := cores.CPUTime() // 0 where it is unknown
+	used, _ := machine.CPUTime() // 0 where it is unknown
 	return fmt.Sprintf("the test has used %.0f CPU seconds", used.Seconds())
 }

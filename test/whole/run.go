@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/internal/machine/cores"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/test/whole/network"
 )
 
@@ -108,13 +108,13 @@ func watch(beats *atomic.Int64, h *history) (stop func()) {
 	go func() {
 		for rested := 0; rested < stuckSeconds; rested++ {
 			last := beats.Load()
-			before, _ := cores.CPUTime() // where it is unknown, only the heartbeat counts
+			before, _ := machine.CPUTime() // where it is unknown, only the heartbeat counts
 			select {
 			case <-stopped:
 				return
 			case <-time.After(time.Second):
 			}
-			if after, _ := cores.CPUTime(); beats.Load() != last || after-before > restingCPU {
+			if after, _ := machine.CPUTime(); beats.Load() != last || after-before > restingCPU {
 				rested = 0
 			}
 		}

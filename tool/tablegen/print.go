@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/internal/stdx/statefile"
+	"github.com/rondokv/rondo/internal/disk"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -19,7 +19,7 @@ func write(path string, src []byte) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	return statefile.ReplaceWithMode(path, out, 0o644)
+	return disk.ReplaceWithMode(path, out, 0o644)
 }
 
 // printTable prints one line for each command and subcommand.

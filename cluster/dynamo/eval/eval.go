@@ -13,7 +13,6 @@ import (
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/progress"
 )
 
 // Run runs the operation on the view of its request. Of one that writes it returns the stamp, which has a node only if
@@ -243,7 +242,7 @@ func explorer(r *request.Call, en *local.Env) func(*object.ReadSet) error {
 	}
 	return func(more *object.ReadSet) error {
 		if cold := AddsColdKey(r, en.Opts, more); cold {
-			return progress.ErrColdKey
+			return object.ErrColdKey
 		}
 		return load(more)
 	}

@@ -116,7 +116,7 @@ func (en *Env) OwnDC() string {
 // LocalDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
 func (en *Env) LocalDC(r *request.Call) string {
 	if r != nil && len(r.Members) > 0 {
-		r = r.Members[0] // see batch.Class
+		r = r.Members[0] // see locks.Class
 	}
 	if own := en.OwnDC(); r == nil || r.From.Node == 0 || own == "" {
 		return own

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/rondokv/rondo/cluster/rows/journal"
-	"github.com/rondokv/rondo/cluster/rows/merkle"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -27,7 +26,7 @@ type Journal struct {
 func (j *Journal) open(en *Env) {
 	o := en.Opts
 	j.en, j.Entries = en, journal.Writer{
-		Keys: journal.Of(en.Place.FirstSlot), Hasher: merkle.NewHasher(merkle.Secret(o.Secret)), Window: o.Limits.DeadWindow, Lifetime: o.Lifetime,
+		Keys: journal.Of(en.Place.FirstSlot), Hasher: journal.NewHasher(journal.Secret(o.Secret)), Window: o.Limits.DeadWindow, Lifetime: o.Lifetime,
 	}
 }
 

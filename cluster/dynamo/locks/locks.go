@@ -3,19 +3,18 @@ package locks
 import (
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo/batch"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // KeyID stands for a key in the lock queue.
-type KeyID = batch.Key
+type KeyID = Key
 
 // KeyIDs returns the ids of some keys, in their order.
 func KeyIDs(secret object.Secret, keys []object.KeyRef) []KeyID {
 	ids := make([]KeyID, len(keys))
 	for i, k := range keys {
-		ids[i] = batch.KeyOf(secret, k)
+		ids[i] = KeyOf(secret, k)
 	}
 	return ids
 }
@@ -35,11 +34,11 @@ type Ticket struct {
 // Queue gives transactions their keys, the oldest first. A transaction gets all its keys at once, so there is no deadlock. One that
 // finds more keys gives back what it has, and keeps its age. Transactions over several slots keep their keys meanwhile: see txn/hold.go.
 type Queue struct {
-	Tickets []*Ticket    // by age
-	Wanted  batch.KeySet // the keys of all tickets, and perhaps of tickets that have left since the last pass
-	taken   batch.KeySet // the keys that later tickets cannot have, as far as the last pass has got
-	strong  batch.KeySet // the keys of the tickets that are not weak; filled by OnlyWeakWait
-	passing []*Ticket    // the buffer of InPass
+	Tickets []*Ticket // by age
+	Wanted  KeySet    // the keys of all tickets, and perhaps of tickets that have left since the last pass
+	taken   KeySet    // the keys that later tickets cannot have, as far as the last pass has got
+	strong  KeySet    // the keys of the tickets that are not weak; filled by OnlyWeakWait
+	passing []*Ticket // the buffer of InPass
 
 	knowsStrong bool // strong is filled for this pass
 }
@@ -59,7 +58,7 @@ func (q *Queue) Want(keys []KeyID) { q.Wanted.Add(keys) }
 
 // Contested reports whether a transaction has or waits for one of the keys.
 func (q *Queue) Contested(secret object.Secret, keys []object.KeyRef) bool {
-	return q.Wanted.Len() > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return q.Wanted.Has(batch.KeyOf(secret, k)) })
+	return q.Wanted.Len() > 0 && slices.ContainsFunc(keys, func(k object.KeyRef) bool { return q.Wanted.Has(KeyOf(secret, k)) })
 }
 
 // BeginPass removes the tickets that are not live, and takes the keys of the granted ones.

@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/rows/journal"
-	"github.com/rondokv/rondo/cluster/rows/merkle"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -111,13 +110,13 @@ func sumLeftovers(en *local.Env, key, row []byte) (sum uint64, err error) {
 // rowHashes hashes stored rows as other replicas need them.
 type rowHashes struct {
 	leftovers
-	hasher    merkle.Hasher
+	hasher    journal.Hasher
 	parsed    object.RowKey
 	canonical []byte
 }
 
 func newRowHashes(en *local.Env) *rowHashes {
-	return &rowHashes{leftovers: leftovers{env: en}, hasher: merkle.NewHasher(merkle.Secret(en.Opts.Secret))}
+	return &rowHashes{leftovers: leftovers{env: en}, hasher: journal.NewHasher(journal.Secret(en.Opts.Secret))}
 }
 
 // one calls fn for a row, if something is left of it.

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
-	"github.com/rondokv/rondo/cluster/dynamo/batch"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/locks"
@@ -23,7 +22,7 @@ func (tx *Transactions) batch(now timing.Time, op *inflight.Op, waiting []*locks
 	if join == nil {
 		return
 	}
-	selected := batch.SelectBatch(len(waiting), func(i int) batch.Candidate { return tx.candidate(now, waiting[i]) })
+	selected := locks.SelectBatch(len(waiting), func(i int) locks.Candidate { return tx.candidate(now, waiting[i]) })
 	if selected == nil {
 		return
 	}
@@ -64,21 +63,21 @@ func earliestDeadline(ops []*inflight.Op) timing.Time {
 	return at
 }
 
-// candidate describes a ticket for batch.Select. A transaction can join a batch only if no older transaction needs its keys.
-func (tx *Transactions) candidate(now timing.Time, t *locks.Ticket) batch.Candidate {
+// candidate describes a ticket for locks.SelectBatch. A transaction can join a batch only if no older transaction needs its keys.
+func (tx *Transactions) candidate(now timing.Time, t *locks.Ticket) locks.Candidate {
 	if t.Granted || !tx.queue.Free(t.Keys) {
-		return batch.Candidate{}
+		return locks.Candidate{}
 	}
 	op := tx.ops.Find(t.Op)
 	if op == nil || op.Phase != inflight.Queued || !batchable(op) || !tx.tries.permits(op.Req) || tx.hurried(now, op) || op.Write && tx.voter.Paused() {
-		return batch.Candidate{}
+		return locks.Candidate{}
 	}
-	return batch.Candidate{Keys: t.Keys, Class: classOf(op.Req, tx.Env), Bytes: op.Req.Bytes}
+	return locks.Candidate{Keys: t.Keys, Class: classOf(op.Req, tx.Env), Bytes: op.Req.Bytes}
 }
 
 // classOf returns the settings that a request needs of its batch. A read joins the writes at its own level.
-func classOf(r *request.Call, en *local.Env) batch.Class {
-	c := batch.Class{Slot: r.Slot, Read: r.ReadLevel, Write: r.WriteLevel}
+func classOf(r *request.Call, en *local.Env) locks.Class {
+	c := locks.Class{Slot: r.Slot, Read: r.ReadLevel, Write: r.WriteLevel}
 	if !r.Write {
 		c.Write = r.ReadLevel
 	}

@@ -2,7 +2,6 @@ package txn
 
 import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
-	"github.com/rondokv/rondo/cluster/dynamo/batch"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/locks"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
@@ -20,7 +19,7 @@ import (
 // The deadline moves long before it is reached, since the node that has forwarded the transaction must be notified in time.
 type waits struct {
 	tx      *Transactions
-	moving  batch.KeySet
+	moving  locks.KeySet
 	checkAt timing.Time // 0: no transaction waits
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/datatype/prefix"
 )
 
 // NoKeyspace is the name under which keys without a rule are counted.
@@ -24,7 +23,7 @@ const maxSamples = 512
 // Monitor counts and logs the conflicts of one node. Its methods may be called concurrently.
 type Monitor struct {
 	log       *slog.Logger
-	keyspaces atomic.Pointer[prefix.PrefixTable[*keyspace]] // the last has the empty prefix, so every key has a keyspace
+	keyspaces atomic.Pointer[object.PrefixTable[*keyspace]] // the last has the empty prefix, so every key has a keyspace
 	// samples holds at most one sample of each keyspace. While it is full, conflicts are only counted.
 	samples chan sample
 }
@@ -47,7 +46,7 @@ type keyspace struct {
 // NewMonitor returns a monitor for the keyspaces with these prefixes. A key belongs to the keyspace with the longest matching prefix.
 func NewMonitor(prefixes []string, log *slog.Logger) *Monitor {
 	m := &Monitor{log: log, samples: make(chan sample, maxSamples)}
-	m.keyspaces.Store(new(prefix.PrefixTable[*keyspace]))
+	m.keyspaces.Store(new(object.PrefixTable[*keyspace]))
 	m.SetPrefixes(prefixes)
 	return m
 }
@@ -60,7 +59,7 @@ func (m *Monitor) SetPrefixes(prefixes []string) {
 	}
 	prefixes = append(slices.Clone(prefixes), "")
 	slices.Sort(prefixes)
-	keyspaces := prefix.NewPrefixTable(slices.Compact(prefixes), func(p string) (string, *keyspace) {
+	keyspaces := object.NewPrefixTable(slices.Compact(prefixes), func(p string) (string, *keyspace) {
 		if k := known[p]; k != nil {
 			return p, k
 		}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Tracking reports whether the policy needs to know the uses of keys. If not, Used, Changed and Written need not be called.
@@ -119,7 +119,7 @@ const agePause = 10 * time.Second
 
 // ageUses ages the table of uses until ctx ends. It runs beside eviction, because writers must not wait for the visit of a large table.
 func (e *Evictor) ageUses(ctx context.Context) {
-	for sleep.Sleep(ctx, agePause) == nil {
+	for stdx.Sleep(ctx, agePause) == nil {
 		if uses := e.uses.Load(); uses != nil {
 			uses.Age(ticksOf(e.o.Now()))
 		}

@@ -20,8 +20,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/parallel"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -179,7 +178,7 @@ func (s *Sweeper) Pass(ctx context.Context) (pause time.Duration) {
 		s.Logger.Error("expired keys not removed", "error", err)
 		pause = sweepBackoff
 	case len(keys) == 0 && !more && s.pressure == (backpressure{}):
-		pause = sleep.UntilTick(Interval)
+		pause = stdx.UntilTick(Interval)
 	case !more || result.Removed == 0 && !s.pressure.behind:
 		pause = Interval
 	}
@@ -203,7 +202,7 @@ func (s *Sweeper) Remove(ctx context.Context, candidates [][]byte) (int, error) 
 	parts := splitByKey(candidates, max(len(candidates)/s.Workers+1, leastSweep))
 	errs := make([]error, len(parts))
 	var removed atomic.Int64
-	parallel.Parallel(len(parts), func(i int) {
+	stdx.Parallel(len(parts), func(i int) {
 		r := removals{writer: s.NewWriter()}
 		errs[i] = s.removePart(ctx, &r, parts[i])
 		removed.Add(int64(r.removed))

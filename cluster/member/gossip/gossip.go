@@ -16,7 +16,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/longlock"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Gossip is this node's membership. All methods may be called from any goroutine.
@@ -53,8 +53,8 @@ type Gossip struct {
 	rivals chan rival
 	echoes chan echo // to run: answers to send. Further questions are dropped
 	failed chan struct{}
-	asks   chan struct{}      // holds one item for each ping under way
-	depart longlock.LongMutex // orders Leave and Close; held while memberlist says goodbye, for at most leaveWait
+	asks   chan struct{}  // holds one item for each ping under way
+	depart stdx.LongMutex // orders Leave and Close; held while memberlist says goodbye, for at most leaveWait
 
 	mu       sync.Mutex
 	table    *table

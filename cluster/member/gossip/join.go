@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/rondokv/rondo/internal/backoff"
-	"github.com/rondokv/rondo/internal/stdx/dial"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -273,7 +273,7 @@ func lookup(ctx context.Context, addr string) ([]netip.AddrPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip: seed %q: %w", addr, err)
 	}
-	ips, err := dial.LookupHost(ctx, host)
+	ips, err := stdx.LookupHost(ctx, host)
 	if err != nil {
 		return nil, fmt.Errorf("gossip: seed %q: %w", addr, err)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/rondokv/rondo/internal/stdx/dial"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Network is where gossip binds its port, and dials the ports of other nodes. Any goroutine may call it.
@@ -37,5 +37,5 @@ func (Sockets) Bind(at netip.AddrPort, l *log.Logger) (Port, error) {
 
 // Dial implements Network.
 func (Sockets) Dial(ctx context.Context, addr string, limit time.Duration) (net.Conn, error) {
-	return dial.DialWithin(ctx, addr, limit)
+	return stdx.DialWithin(ctx, addr, limit)
 }

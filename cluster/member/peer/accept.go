@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/backoff"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // accept is the goroutine that accepts connections.
@@ -25,7 +25,7 @@ func (l *Links) accept() {
 			// For example out of file descriptors: other connections may end.
 			pause = backoff.Doubling[time.Duration]{First: 5 * time.Millisecond, Longest: time.Second}.Next(pause)
 			l.log.Error("cannot accept peers", "err", err, "again_in", pause)
-			_ = sleep.Sleep(l.ctx, pause)
+			_ = stdx.Sleep(l.ctx, pause)
 			continue
 		}
 		pause = 0

@@ -14,7 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/loglimit"
+	"github.com/rondokv/rondo/internal/logging"
 )
 
 // Links are a node's connections to all other members.
@@ -58,7 +58,7 @@ type Links struct {
 	closed   bool
 	accepted map[net.Conn]struct{}
 
-	repeats loglimit.Repeats // failed dials by peer, and refusals by reason
+	repeats logging.Repeats // failed dials by peer, and refusals by reason
 
 	news    chan struct{} // changed is not empty
 	newsMu  sync.Mutex    // taken under a link's mutex

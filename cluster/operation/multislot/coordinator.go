@@ -15,12 +15,12 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation"
-	"github.com/rondokv/rondo/cluster/operation/multislot/home"
+	"github.com/rondokv/rondo/cluster/operation/home"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/view/timekeeper"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Steps runs the steps of transactions through the node, each as an operation in one slot.
@@ -124,7 +124,7 @@ var _ span.Courier = (*host)(nil)
 func (h *host) detach(steps []*span.Call, then func(span.Host)) { h.Detach(steps, h, then) }
 
 // Sleep implements span.Host.
-func (h *host) Sleep(d timing.Time) bool { return sleep.Sleep(h.ctx, time.Duration(d)) == nil }
+func (h *host) Sleep(d timing.Time) bool { return stdx.Sleep(h.ctx, time.Duration(d)) == nil }
 
 // Time implements span.Host.
 func (h *host) Time() timing.Time { return h.View.Time() }

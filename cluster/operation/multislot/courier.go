@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/sickness"
-	"github.com/rondokv/rondo/cluster/view/ticker"
+	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -33,7 +33,7 @@ type sentSteps struct {
 
 	// Of a peer:
 	results []wire.SlotResult // guarded by Courier.mu
-	replied *ticker.Latch     // expects an event while Courier.waiting has the steps
+	replied *view.Latch       // expects an event while Courier.waiting has the steps
 }
 
 const (
@@ -62,7 +62,7 @@ func (c *Courier) Send(call *span.MultiCall) {
 	m := &call.Message
 	sent, ok := c.idle.Get().(*sentSteps)
 	if !ok {
-		sent = &sentSteps{replied: ticker.NewLatch()}
+		sent = &sentSteps{replied: view.NewLatch()}
 	}
 	call.Owner, sent.deadline = sent, c.Deadline(&m.Header)
 	if call.To == c.View.ID {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/operation/multislot/multiread"
+	"github.com/rondokv/rondo/cluster/operation/multiread"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )

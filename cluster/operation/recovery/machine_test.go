@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -147,12 +146,12 @@ func TestStories(t *testing.T) {
 func TestAnswer(t *testing.T) {
 	question := make([]byte, len(receipt.Name{})+8)
 	for started, want := range map[object.HLC]receipt.Verdict{0: receipt.Absent, 1: receipt.Unknown} {
-		answer, err := Answer(receipt.NewLog(started, 0), trail.NewTrail(started), question)
+		answer, err := Answer(receipt.NewLog(started, 0), receipt.NewTrail(started), question)
 		if err != nil || receipt.Verdict(answer[0]) != want {
 			t.Errorf("a node that started at %d answers %x, %v", started, answer, err)
 		}
 	}
-	_, err := Answer(receipt.NewLog(0, 0), trail.NewTrail(0), question[1:])
+	_, err := Answer(receipt.NewLog(0, 0), receipt.NewTrail(0), question[1:])
 	if !errors.Is(err, errQuestion) {
 		t.Errorf("a short question: %v", err)
 	}
@@ -275,7 +274,7 @@ func (d *driver) do(s *Step) {
 }
 
 func (d *driver) answerOf(result string) []byte {
-	primary, verdict, report := object.NodeID(d.ring.Lookup(0)[0]), receipt.Absent, new(trail.TrailReport)
+	primary, verdict, report := object.NodeID(d.ring.Lookup(0)[0]), receipt.Absent, new(receipt.TrailReport)
 	kept := receipt.Receipt{Primary: primary, Last: receiptStamp, Reply: []byte("receipt")}
 	switch result {
 	case "committed":

@@ -8,7 +8,6 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/receipt"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/dynamo/trail"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
@@ -17,14 +16,14 @@ import (
 // The bytes of an Ask step:
 //
 //	question = receipt.Name | after hlc u64
-//	answer   = receipt.Verdict u8 | receipt.Receipt | trail.Report ?
+//	answer   = receipt.Verdict u8 | receipt.Receipt | receipt.TrailReport ?
 
 var errQuestion = errors.New("recovery: malformed question for a receipt")
 
 // Answer answers the question of an Ask step from a node's receipts and its trail.
 //
 // REQUIRES: the node's clock has observed the asker's clock. So after a question that follows the limit, the write cannot start here.
-func Answer(log *receipt.Log, t *trail.Trail, question []byte) ([]byte, error) {
+func Answer(log *receipt.Log, t *receipt.Trail, question []byte) ([]byte, error) {
 	var name receipt.Name
 	if len(question) != len(name)+8 {
 		return nil, errQuestion
@@ -41,7 +40,7 @@ type answer struct {
 	node    object.NodeID
 	verdict receipt.Verdict
 	receipt receipt.Receipt
-	report  *trail.TrailReport // nil if the node has none
+	report  *receipt.TrailReport // nil if the node has none
 }
 
 // ask asks one node for the receipt of a write. The verdict is Unknown if the node has not answered.
@@ -56,7 +55,7 @@ func (m *Machine) ask(id ring.NodeID, p ring.Partition, a request.Attempt) (_ an
 	if !ok {
 		return answer{}, false
 	}
-	return answer{node: s.Node, verdict: receipt.Verdict(s.Answer[0]), receipt: found, report: trail.ParseTrailReport(rest)}, true
+	return answer{node: s.Node, verdict: receipt.Verdict(s.Answer[0]), receipt: found, report: receipt.ParseTrailReport(rest)}, true
 }
 
 // mayAnswer reports whether a node is worth asking. A node that is held down still answers, and may be the only replica that has not

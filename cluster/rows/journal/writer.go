@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 
-	"github.com/rondokv/rondo/cluster/rows/merkle"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -23,7 +22,7 @@ type Version struct {
 // Writer makes the entries of one partition. It has no state, and needs no lock.
 type Writer struct {
 	Keys
-	Hasher merkle.Hasher
+	Hasher Hasher
 	// Window is the logarithm of the ms between two purge watermarks.
 	Window uint8
 	// Lifetime is not 0 for the name of a cache key. It may be nil.

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // Keeper runs the polls of a node's Agreement, and answers those of other members.
@@ -74,7 +74,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-sleep.Tick(Interval):
+		case <-stdx.Tick(Interval):
 		}
 		if locked(k, (*Agreement).Due) {
 			k.decide(ctx)

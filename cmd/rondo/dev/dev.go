@@ -17,7 +17,6 @@ import (
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/conf/memshare"
 	"github.com/rondokv/rondo/node"
 )
 
@@ -229,7 +228,7 @@ func (c *Cluster) SetCommands(self string, args []string) {
 	for _, n := range c.Nodes {
 		founders = append(founders, n.Gossip)
 	}
-	memory := memshare.SharedMemoryFlags(c.Dir, len(c.Nodes))
+	memory := conf.SharedMemoryFlags(c.Dir, len(c.Nodes))
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		n.Command = []string{self, "server",

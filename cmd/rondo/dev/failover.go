@@ -13,7 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/member/gossip"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 const (
@@ -86,7 +86,7 @@ func (s *supervisor) failoverNodes(ctx context.Context) ([]Node, error) {
 }
 
 func (s *supervisor) killAndRestart(ctx context.Context, n Node, l *load) error {
-	if err := sleep.Sleep(ctx, beforeKill); err != nil {
+	if err := stdx.Sleep(ctx, beforeKill); err != nil {
 		return err
 	}
 	at := n.Number - 1
@@ -97,7 +97,7 @@ func (s *supervisor) killAndRestart(ctx context.Context, n Node, l *load) error 
 	}
 	s.running[at] = nil
 	s.say("Killed %s with SIGKILL after %d writes.", n.name(), before)
-	if err := sleep.Sleep(ctx, downtime); err != nil {
+	if err := stdx.Sleep(ctx, downtime); err != nil {
 		return err
 	}
 	if err := s.start(at); err != nil {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/internal/proc"
-	"github.com/rondokv/rondo/internal/stdx/sleep"
+	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // supervisor runs the processes of rondo dev. Separate processes can be killed, stopped and inspected like real nodes, and a node that
@@ -109,7 +109,7 @@ func readLines(ctx context.Context, in io.Reader, lines chan<- string) {
 		if !errors.Is(scanner.Err(), syscall.EIO) {
 			return
 		}
-		if err := sleep.Sleep(ctx, time.Second); err != nil {
+		if err := stdx.Sleep(ctx, time.Second); err != nil {
 			return
 		}
 	}

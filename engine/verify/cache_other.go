@@ -1,6 +1,0 @@
-//go:build !linux
-
-package verify
-
-// DropCache does nothing: the kernel may have the table in memory.
-func (t *Table) DropCache() {}

@@ -1,8 +1,0 @@
-//go:build !unix
-
-package cores
-
-import "time"
-
-// CPUTime returns false: this system does not tell the CPU time of a process.
-func CPUTime() (time.Duration, bool) { return 0, false }

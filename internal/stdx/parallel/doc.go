@@ -1,2 +1,0 @@
-// Package parallel divides work among a fixed number of goroutines.
-package parallel

@@ -1,2 +1,0 @@
-// Package statefile replaces small files so that a crash or a power cut leaves either the old contents or the new.
-package statefile
