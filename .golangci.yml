@@ -81,7 +81,7 @@ linters:
             - {pkg: github.com/redis/go-redis, desc: a node is no Redis client}
     forbidigo:
       forbid:
-        - pattern: ^(os\.(Create|CreateTemp|OpenFile|WriteFile|Rename|Remove|RemoveAll|Mkdir|MkdirAll|MkdirTemp|Link|Symlink|Truncate)|statefile\.(Replace|ReplaceWithMode|Write))$
+        - pattern: ^(os\.(Create|CreateTemp|OpenFile|WriteFile|Rename|Remove|RemoveAll|Mkdir|MkdirAll|MkdirTemp|Link|Symlink|Truncate)|disk\.(Replace|ReplaceWithMode|WriteJSON))$
           msg: the path may lead to another disk by now; use the store's file system, or engine.DirOf
     revive:
       rules:

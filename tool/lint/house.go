@@ -4,11 +4,14 @@ package lint
 func Rondo() Rules {
 	return Rules{
 		Module: "github.com/rondokv/rondo",
-		Top: []string{
-			"server", "resp", "cluster", "engine", "bench", "conf", "cmd", "embedded", "node", "admin", "migrate", "backup", "objectstore",
-			"datatype", "internal", "test", "tool", "deploy", "docs", "go.mod", "go.sum",
-			"Makefile", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE",
+		Layers: []string{
+			"tool", "test", "deploy", "cmd", "embedded", "bench", "node", "admin", "migrate", "backup", "objectstore", "conf", "server", "resp",
+			"cluster/member", "cluster", "cluster/operation", "cluster/maintain", "cluster/keyspace", "cluster/readahead", "cluster/pubsub",
+			"cluster/catalog", "cluster/view", "cluster/dynamo", "cluster/rows", "cluster/outbox", "cluster/route", "cluster/quorum",
+			"cluster/ring", "cluster/clock", "cluster/wire", "cluster/sickness",
+			"engine", "datatype", "internal",
 		},
+		Top: []string{"docs", "go.mod", "go.sum", "Makefile", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE"},
 		Pure: []string{
 			"deploy/controller/decide", "bench/ycsb", "bench/zipf", "node/reach", "node/sentinel/choice",
 			"migrate/selection", "migrate/translate", "backup/archive", "backup/schedule",

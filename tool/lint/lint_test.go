@@ -2,6 +2,7 @@ package lint
 
 import (
 	"flag"
+	"go/ast"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,7 +46,8 @@ func TestEveryRuleBites(t *testing.T) {
 	}
 	found, err := Rules{
 		Module: "example.com/broken",
-		Top:    []string{"go.mod", "core", "edge", "docs", "README.md"},
+		Layers: []string{"edge/deep", "edge", "core"},
+		Top:    []string{"go.mod", "docs", "README.md"},
 		Pure:   []string{"core"},
 		Words:  []Word{{Text: "sesame", Why: "is a secret"}, {Text: "open", Pattern: `^Open \w+`, Why: "is a spell"}, {Text: "heading", Pattern: "^heading", Why: "is fine here"}},
 		Owned: []OwnedField{
@@ -75,7 +77,7 @@ func TestEveryRuleBites(t *testing.T) {
 	if b.String() != string(want) {
 		t.Errorf("found:\n%s\nwant:\n%s\n(go test ./tool/lint -rewrite writes it anew)", b.String(), want)
 	}
-	for _, rule := range []string{"top", "pure", "sorted", "global", "init", "doc", "words", "links", "excuse", "owner"} {
+	for _, rule := range []string{"top", "layers", "pure", "sorted", "global", "init", "doc", "words", "links", "excuse", "owner"} {
 		if !rules[rule] {
 			t.Errorf("rule %s found nothing in testdata/broken", rule)
 		}
@@ -86,9 +88,17 @@ var rewrite = flag.Bool("rewrite", false, "write testdata/broken.txt anew")
 
 // A rule on a misspelled name would check nothing.
 func TestRulesNameRealPackages(t *testing.T) {
-	for _, dir := range slices.Concat(Rondo().Pure, Rondo().Locking) {
+	for _, dir := range slices.Concat(Rondo().Layers, Rondo().Pure, Rondo().Locking) {
 		if _, err := os.Stat(filepath.Join(repositoryRoot, strings.TrimSuffix(dir, "/..."))); err != nil {
 			t.Errorf("the rules name %s: %v", dir, err)
+		}
+	}
+}
+
+func TestInternalIsOnlyAtTheTop(t *testing.T) {
+	for name, want := range map[string]int{"internal/a/a.go": 0, "server/a.go": 0, "server/internal/a/a.go": 1, "cmd/a/internal/a_test.go": 1} {
+		if found := Rondo().layers(source{name: name, ast: new(ast.File)}); len(found) != want {
+			t.Errorf("%s has the findings %v, want %d", name, found, want)
 		}
 	}
 }

@@ -26,7 +26,8 @@ func (f Finding) String() string {
 // relative to the root; "x/..." is x and all below it.
 type Rules struct {
 	Module  string
-	Top     []string // the only names that the root may have, beside hidden ones and those git ignores
+	Layers  []string // folders, from the top down. A folder may import only itself and the folders after it
+	Top     []string // the only other names that the root may have, beside hidden ones and those git ignores
 	Pure    []string
 	Locking []string // pure packages may import these packages, although they use locks
 	Words   []Word
@@ -50,6 +51,7 @@ func (r Rules) check(root string, files []source) ([]Finding, error) {
 			continue
 		}
 		all = append(all, noInit(f)...)
+		all = append(all, r.layers(f)...)
 		if !f.isTest() && r.isPure(f.dir()) {
 			all = append(all, r.purity(f)...)
 		}

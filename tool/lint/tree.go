@@ -91,12 +91,13 @@ func (r Rules) topLevel(root string) (found []Finding) {
 	if err != nil {
 		return []Finding{{File: ".", Rule: "top", Text: err.Error()}}
 	}
+	names := slices.DeleteFunc(slices.Concat(r.Layers, r.Top), func(name string) bool { return strings.Contains(name, "/") })
 	for _, e := range entries {
 		if ignored(e.Name()) {
 			continue
 		}
-		if !skipped(e.Name()) && !strings.HasPrefix(e.Name(), ".") && !slices.Contains(r.Top, e.Name()) {
-			found = append(found, Finding{File: e.Name(), Rule: "top", Text: "the top level is fixed: " + strings.Join(r.Top, " ")})
+		if !skipped(e.Name()) && !strings.HasPrefix(e.Name(), ".") && !slices.Contains(names, e.Name()) {
+			found = append(found, Finding{File: e.Name(), Rule: "top", Text: "the top level is fixed: " + strings.Join(names, " ")})
 		}
 	}
 	return found
