@@ -2,11 +2,15 @@ package sim
 
 import (
 	"bytes"
+	"errors"
+	"maps"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // I23: a key row knows how many elements its key has, although nobody counts them when one changes; and digests that speak of elements without
@@ -171,4 +175,180 @@ func (d *elementDigests) belie(other *elementDigests) string {
 		return "digests of the type are equal, and the types are not"
 	}
 	return ""
+}
+
+// I25: the index by score has each living member of a sorted set once, where its score is, and nothing else that a clear does not cover.
+
+// checkIndexes looks at the index of each key that a batch has written to.
+func (n *node) checkIndexes(writes []object.Write) {
+	last := -1
+	for i := range writes {
+		if writes[i].Row == nil || !object.InIndex(writes[i].Key) {
+			continue
+		}
+		rk, err := object.ParseRowKey(writes[i].Key)
+		if err != nil {
+			panic(err)
+		}
+		if key := n.w.keyNamed(rk.Ref.Name); key != last {
+			n.checkIndex(key)
+			last = key
+		}
+	}
+}
+
+// awaitsReindex reports whether a flush has fallen among the increments of a score. A flush writes no row of the key, so the index keeps the old
+// score. Reads notice that and pass over the index, and the next write builds it again.
+func (n *node) awaitsReindex(k object.KeyState) bool {
+	k.Secret = &n.w.secret
+	k.Look(0)
+	if k.Clear != k.Database || !k.Uncounted() {
+		return false
+	}
+	k.Recount(func(func([]byte, *object.ElementRow) bool) {})
+	return k.Reindex()
+}
+
+// checkIndex compares the index rows of a key with its members.
+func (n *node) checkIndex(key int) {
+	k, plan := n.keyState(key), &n.w.plan.keys[key]
+	clear := object.MaxOf(k.Database, k.Row.Tombstone)
+	if n.awaitsReindex(k) {
+		return
+	}
+	members := map[string]object.Stamp{}
+	for i := range k.Elements {
+		if e := &k.Elements[i]; k.Row.Indexed && e.Sub[0] == object.SubZSetMember && e.Row.Alive(clear, 0) {
+			score, _ := e.Row.Shown(object.SubZSetMember, clear, 0)
+			members[string(object.IndexSub(score, e.Sub))] = e.Row.Stamp
+		}
+	}
+	row := object.AppendRowKey(nil, n.w.secret, plan.slot, plan.ref(), nil)
+	lo, hi := append(bytes.Clone(row), object.SubZSetScore), append(bytes.Clone(row), object.SubZSetScore+1)
+	err := n.store.Scan(lo, hi, func(at, bytes []byte) bool {
+		n.w.totals.Checks[checkIndexed]++
+		var e object.ElementRow
+		sub := at[len(row):]
+		if err := e.DecodeRow(bytes); err != nil {
+			n.w.fail("I25 index", key, "node %d holds %x: %v", n.index, bytes, err)
+			return false
+		}
+		if s, ok := members[string(sub)]; clear.Before(e.Stamp) && (!ok || s != e.Stamp) {
+			n.w.fail("I25 index", key, "node %d has an index row %q of %v, the member's is of %v:\n%s", n.index, sub, e.Stamp, s, n.w.replicas(key))
+			return false
+		}
+		delete(members, string(sub))
+		return true
+	})
+	if err != nil {
+		panic(err)
+	}
+	for sub := range members { //lint:sorted any will do
+		n.w.fail("I25 index", key, "node %d has no index row %q:\n%s", n.index, sub, n.w.replicas(key))
+		return
+	}
+}
+
+// stockChecks: the inventory is checked after one in so many batches. A mistake usually lasts.
+const stockChecks = 16
+
+// stock drives the inventory of a partition, and is its host.
+type stock struct {
+	object.Rows
+	n         *node
+	part      int
+	inventory *inventory.Partition
+	totals    map[inventory.Place]inventory.Totals
+	batches   int
+}
+
+func (s *stock) Totals(at inventory.Place) inventory.Totals { return s.totals[at] }
+
+func (s *stock) Tombstone(at inventory.Place) object.Stamp {
+	return s.n.parts[s.part].DatabaseTombstone(at.DB)
+}
+
+// open reads the inventory from the store, and returns s.
+func (s *stock) open(slots int) *stock {
+	n, part := s.n, s.part
+	s.Rows, s.totals = n.store, make(map[inventory.Place]inventory.Totals)
+	opened, totals, err := inventory.Open(inventory.Options{
+		Host: s, First: object.Slot(part * slots), End: object.Slot((part + 1) * slots), Latest: n.ceiling, StepRows: 1 + int(n.w.plan.seed%5),
+	})
+	if err != nil {
+		n.w.fail("I53 totals", -1, "node %d cannot read its counts: %v", n.index, err)
+	}
+	s.inventory = opened
+	s.publish(totals)
+	return s
+}
+
+// loseStock leaves a store as an older build does.
+func loseStock(store *memstore.Store) {
+	_, err := store.DropRange([]byte{object.SpaceExpiry}, []byte{object.SpaceCounts + 1}, nil)
+	if err = errors.Join(err, store.Sync()); err != nil {
+		panic(err)
+	}
+}
+
+func (s *stock) publish(updates []inventory.Update) {
+	for _, u := range updates {
+		s.totals[u.Place] = u.Totals
+	}
+	maps.DeleteFunc(s.totals, func(_ inventory.Place, t inventory.Totals) bool { return t == inventory.Totals{} })
+}
+
+// take returns the writes of a change with their side rows. A scan advances by one step in the same batch.
+func (s *stock) take(c inventory.Change) []object.Write {
+	var step, side inventory.Batch
+	if s.inventory.Scanning() && c.Clears == 0 && !slices.ContainsFunc(c.Writes, removesDatabaseRow) {
+		if err := s.inventory.Scan(&step); err != nil {
+			panic(err)
+		}
+		s.inventory.Commit(&step)
+		s.publish(step.Updates)
+	}
+	s.inventory.Prepare(&side, &c)
+	s.inventory.Commit(&side)
+	s.publish(side.Updates)
+	return slices.Concat(step.Writes, c.Writes, side.Writes)
+}
+
+// removesDatabaseRow is true of a change after which the core has no tombstone for rows that a scan would still find.
+func removesDatabaseRow(w object.Write) bool {
+	k, err := object.ParseRowKey(w.Key)
+	return err == nil && k.Database && w.Row == nil
+}
+
+// check is I53 and I54, for the inventory that a start would find now.
+func (s *stock) check() {
+	s.batches++
+	if s.batches%stockChecks != 0 || s.inventory.Scanning() {
+		return
+	}
+	n, all := s.n, s.inventory.All()
+	want := make(map[inventory.Place]inventory.Totals)
+	err := object.ScanWithoutStrings(s, object.AppendSlotKey(nil, uint16(all.First)), object.AppendSlotKey(nil, uint16(all.End)), func(key, row []byte) bool {
+		rk, _ := object.ParseRowKey(key)
+		if at, expires := object.PeekExpiry(row); expires {
+			if entry, _ := s.Get(nil, inventory.Entry{At: at, Row: key}.AppendKey(nil, all.First)); entry == nil {
+				n.w.fail("I54 due", -1, "node %d has no entry for row %q, which expires at %d", n.index, key, at)
+			}
+		}
+		k := object.KeyState{Database: s.Tombstone(inventory.Place{Slot: rk.Slot, DB: rk.Ref.DB})}
+		if !rk.Database && len(rk.Sub) == 0 && k.Row.DecodeRow(row) == nil && k.Row.Stored(k.Database) {
+			at, p := inventory.Place{Slot: rk.Slot, DB: rk.Ref.DB}, rows.PresenceOf(&k)
+			t := want[at]
+			want[at] = inventory.Totals{
+				Keys: t.Keys + 1, Expires: t.Expires + int64(b2u(p.Expires)), Bytes: t.Bytes + p.Size.Total(len(key)), Digest: t.Digest + rk.KeyHash,
+			}
+		}
+		return true
+	})
+	if err != nil {
+		panic(err)
+	}
+	if got := (&stock{n: n, part: s.part}).open(int(all.End - all.First)).totals; !maps.Equal(got, want) {
+		n.w.fail("I53 totals", -1, "node %d stores the totals %v, and its rows have %v", n.index, got, want)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -116,3 +117,146 @@ func (w *world) nodeName(id object.NodeID) string {
 	}
 	return "?"
 }
+
+// sickView is a node's view of the states that the nodes have announced.
+type sickView map[object.NodeID]sickness.State
+
+// lateness says until when a node takes a peer for overdue, and for late.
+type lateness struct{ overdue, late Time }
+
+func (n *node) sicknessOf(id object.NodeID) sickness.State {
+	if s := n.sickness[id]; s.Sick() || n.lateness[id].late <= n.w.now {
+		return s
+	}
+	return sickness.Late
+}
+
+func (n *node) sick(id object.NodeID) bool    { return n.sicknessOf(id).Sick() }
+func (n *node) overdue(id object.NodeID) bool { return n.w.now < n.lateness[id].overdue }
+
+// forwards implements local.Options.Forwards.
+type forwards struct{ n *node }
+
+func (f forwards) Prompt() bool { return f.n.promptAt <= f.n.w.now }
+func (f forwards) Expired()     { f.n.promptAt = f.n.w.now + second }
+
+func (p *plan) drawSickness(r rng) {
+	if p.has(featureSick) {
+		p.sickness = faultPlan{every: r.log(100*millisecond, 2*second), lasts: r.log(50*millisecond, 3*second)}
+	}
+	if p.has(featureLate) {
+		p.lateness = faultPlan{every: r.log(20*millisecond, second), lasts: r.log(5*millisecond, 700*millisecond)}
+	}
+}
+
+// sickNodes makes nodes sick, also several at once and without a cause. Each node hears of it at its own time, or never.
+type sickNodes struct {
+	w *world
+	r rng
+}
+
+func (s sickNodes) schedule() {
+	if every := s.w.plan.sickness.every; every > 0 {
+		s.w.after(s.r.around(every), nil, s.strike)
+	}
+}
+
+func (s sickNodes) strike() {
+	w, r := s.w, s.r
+	if w.phase != chaos {
+		return
+	}
+	n, lasts := w.nodes[r.IntN(len(w.nodes))], r.around(w.plan.sickness.lasts)
+	cause := oneOf(r, sickness.DiskFull, sickness.DiskSlow, sickness.CPUStarved)
+	w.totals.effects[sickened]++
+	w.trace.line(w.now, n.index, onFault, [3]uint64{uint64(faultSick), uint64(cause), uint64(lasts)}, faultSick.String)
+	if !w.plan.handovers && r.chance(0.7) {
+		s.impair(n, cause, lasts)
+	}
+	for _, observer := range w.nodes {
+		if observer != n && r.chance(0.1) {
+			continue
+		}
+		delay := r.around(lasts / 8)
+		w.after(delay, nil, func() { s.announce(observer, n, cause) })
+		w.after(delay+lasts, nil, func() { s.announce(observer, n, sickness.CatchingUp) })
+		w.after(delay+lasts+lasts/4, nil, func() { s.announce(observer, n, sickness.Healthy) })
+	}
+	s.schedule()
+}
+
+func (s sickNodes) impair(n *node, cause sickness.State, lasts Time) {
+	w := s.w
+	switch cause {
+	case sickness.DiskFull:
+		n.fullUntil, n.fullShare = max(n.fullUntil, w.now+lasts), 1
+	case sickness.DiskSlow:
+		n.slowUntil = max(n.slowUntil, w.now+lasts)
+	default:
+		const stops = 8
+		for i := range Time(stops) {
+			w.after(i*lasts/stops, n, func() {
+				if w.phase == chaos {
+					n.pause(lasts / (stops + 1))
+				}
+			})
+		}
+	}
+}
+
+func (s sickNodes) announce(observer, n *node, state sickness.State) {
+	if s.w.phase != chaos {
+		return // see cure
+	}
+	observer.sickness[n.id] = state
+	if !observer.up || observer.pausedUntil > s.w.now {
+		return
+	}
+	for p := range observer.parts {
+		observer.step(p, func(part *dynamo.Partition) { part.TakeOver(observer.time()) })
+	}
+}
+
+// cure ends all sickness when the faults end.
+func (s sickNodes) cure() {
+	for _, n := range s.w.nodes {
+		clear(n.sickness)
+		clear(n.lateness)
+	}
+}
+
+// latePeers lets some nodes judge a peer late, each at its own time. Often the peer is not slow at all.
+type latePeers struct {
+	w *world
+	r rng
+}
+
+func (l latePeers) schedule() {
+	if every := l.w.plan.lateness.every; every > 0 {
+		l.w.after(l.r.around(every), nil, l.strike)
+	}
+}
+
+func (l latePeers) strike() {
+	w, r := l.w, l.r
+	if w.phase != chaos {
+		return
+	}
+	peer, lasts, share := w.nodes[r.IntN(len(w.nodes))], r.around(w.plan.lateness.lasts), oneOf(r, 0.3, 0.7, 1)
+	w.trace.line(w.now, peer.index, onFault, [3]uint64{uint64(faultSick), uint64(sickness.Late), uint64(lasts)}, func() string { return "late" })
+	if r.chance(0.3) && peer.pausedUntil <= w.now && !w.plan.onlyHiccups { // there, two pauses must not add up
+		peer.pause(min(lasts, unnoticedPause))
+		peer.hiccupUntil = peer.pausedUntil
+	}
+	for _, observer := range w.nodes {
+		if observer != peer && r.chance(share) {
+			w.after(r.around(10*millisecond), observer, func() {
+				observer.judge(peer, lateness{overdue: w.now + lasts, late: w.now + lasts + r.around(lasts)})
+			})
+		}
+	}
+	l.schedule()
+}
+
+// unnoticedPause is a pause that neither the node nor the failure detectors of its peers notice.
+const unnoticedPause = 150 * millisecond

@@ -2,10 +2,15 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // A recovery run recovers all that a real node does. Its recipe makes the primary of a key fail during a write.
@@ -234,4 +239,203 @@ func (f *failover) kill(origin *node, replicas []*node) {
 			oneOf(r, replicas[1:]...).crash(r, oneOf(r, 5*millisecond, 5*millisecond, untilRest))
 		}
 	})
+}
+
+// contend is the round of the recipe failover in which several clients overwrite one key while its primary dies.
+func (f *failover) contend() {
+	w, r := f.w, f.r
+	key := w.plan.recovered
+	primary := w.replicasOf(key)[0]
+	origins := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == primary || w.doc.Member(n.place.ID) == nil })
+	w.totals.Faults[faultDuel]++
+	var dies Time
+	switch r.IntN(4) {
+	case 0:
+		f.contendAtSilent(primary, origins)
+		dies = 8 * f.trip
+	case 1: // the primary runs the writes, and some replies are lost
+		dies = r.around(6 * f.trip)
+		deaf := oneOf(r, origins...)
+		w.cut(dies+microsecond, func(from, to *node) bool { return from == primary && to == deaf })
+		for range r.between(3, 6) {
+			f.after(r.around(2*f.trip), func() { f.plain(oneOf(r, deaf, oneOf(r, origins...)), oneOf(r, verbSet, verbSet, verbSet, verbDel)) })
+		}
+	default:
+		dies = f.contendUnseen(primary, origins)
+	}
+	f.after(dies, func() { primary.crash(r, 10*maxChaos) })
+	for range r.between(1, 4) {
+		f.after(dies+r.around(w.plan.deadline/2), func() { f.plain(oneOf(r, origins...), oneOf(r, verbSet, verbDel, verbGetSet, verbGet)) })
+	}
+	f.after(dies+3*w.plan.deadline, func() { f.plain(oneOf(r, origins...), verbGet) })
+}
+
+// contendAtSilent sends SETs to a primary that has stopped.
+//
+// I62: if nothing else has failed, no such SET ends with an error, however many other writes come in between.
+func (f *failover) contendAtSilent(primary *node, origins []*node) {
+	w, before := f.w, f.w.ring
+	healthy := w.plan.onlyFailovers && f.settled()
+	primary.pause(10 * maxChaos)
+	for range f.r.between(3, 6) {
+		n := oneOf(f.r, origins...)
+		pinged := n.Observe(primary.Now()) == nil
+		c := f.guest(n)
+		if c == nil {
+			continue
+		}
+		c.told = func(rec *record) {
+			stayed := rec.id%leavingClients != 1 && !errors.Is(rec.err, errBroken) // neither the client nor its node has gone
+			if healthy && pinged && stayed && w.ring == before {
+				w.totals.contended++
+				if rec.err != nil {
+					w.fail("I62 overwrite", w.plan.recovered, "a majority is healthy, yet %v", rec)
+				}
+			}
+			f.ended(rec)
+		}
+		f.sendPlain(n, c, verbSet)
+	}
+}
+
+// settled reports whether all nodes run and reach each other, and no rows are on their way to a replica.
+func (f *failover) settled() bool {
+	for _, n := range f.w.nodes {
+		if !n.up || n.pausedUntil > f.w.now || n.dead != 0 {
+			return false
+		}
+		for p, part := range n.parts {
+			if len(part.Hinted()) > 0 || len(f.w.ring.Moving(ring.Partition(p))) > 0 {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// contendUnseen loses the rows and the receipt of a SET. Another client then sees its value at the primary, and replaces it. A repeat would
+// bring the value back. It returns when the primary is to die.
+func (f *failover) contendUnseen(primary *node, origins []*node) Time {
+	w, r := f.w, f.r
+	shed := func(share float64) {
+		for _, n := range origins {
+			w.link(primary, n).sheds = share
+		}
+	}
+	shed(1)
+	f.plain(oneOf(r, origins...), verbSet)
+	f.after(3*f.trip, func() {
+		shed(0)
+		f.plain(primary, oneOf(r, verbDel, verbDel, verbGetSet, verbGet))
+	})
+	return 12 * f.trip
+}
+
+// plain sends one command at QUORUM on the key of the round.
+func (f *failover) plain(n *node, v verb) {
+	if c := f.guest(n); c != nil {
+		f.sendPlain(n, c, v)
+	}
+}
+
+func (f *failover) sendPlain(n *node, c *client, v verb) {
+	w := f.w
+	rec := w.invoke(c.index, n, []command{{verb: v, key: w.plan.recovered}}, [2]quorum.Choice{atQuorum, atQuorum}, false, w.plan.deadline)
+	rec.transacts = true
+	w.begin(n, rec, c)
+}
+
+// loneVote is a round of a recovery run. The Accept of a write reaches only the follower whose client has sent the write, and the leader gets
+// no ack. So the answer rests on two votes. One fault then tests these votes, and other clients use the key.
+type loneVote struct {
+	*failover
+	key                     int
+	leader, follower, third *node
+	fault                   voteFault
+
+	since object.HLC // the write has a later stamp
+	began bool       // the leader has sent the write's entry
+}
+
+type voteFault uint8
+
+const (
+	leaderCrashes   voteFault = iota // as it sends the Accept; the next ballot does not reach the follower
+	followerCrashes                  // before its vote is durable; the next ballot does not reach the leader
+	leaderReads                      // while the entry is open there
+	acceptIsLate                     // the third owner takes a ballot first
+	voteFaults      = iota
+)
+
+// isolateVote runs a loneVote on a key of a group.
+func (f *failover) isolateVote(key int) {
+	w, owners := f.w, f.w.replicasOf(key)
+	v := &loneVote{failover: f, key: key, leader: owners[0], third: owners[1], follower: owners[2], fault: voteFault(f.r.IntN(voteFaults))}
+	f.write(v.leader, f.draw(key, false)) // the first version of a ballot is never decisive
+	f.after(20*f.trip, func() {
+		w.vote, v.since = v, v.leader.clock.Read()
+		f.write(v.follower, f.draw(key, false))
+		f.after(w.plan.deadline, func() { w.vote = nil })
+	})
+}
+
+// intercepts reports whether a message is lost. v may be nil.
+func (v *loneVote) intercepts(from, to *node, m wire.Message) bool {
+	if v == nil {
+		return false
+	}
+	accept, ok := m.(*wire.Accept)
+	if !ok || from != v.leader {
+		return v.began && to == v.leader && m.Kind() == wire.KindAccepted
+	}
+	if !v.began && slices.ContainsFunc(accept.Entries, v.isOfWrite) {
+		v.began = true
+		v.after(0, v.strike)
+	}
+	if v.began && to == v.follower && v.fault == acceptIsLate {
+		v.after(20*v.trip, func() {
+			v.w.vote = nil
+			v.w.send(from, local.Envelope{To: to.id, Message: m})
+		})
+		return true
+	}
+	return v.began && to != v.follower
+}
+
+func (v *loneVote) isOfWrite(e *wire.Entry) bool {
+	return e.Slot == v.w.plan.keys[v.key].slot && e.Stamp.HLC > v.since
+}
+
+func (v *loneVote) strike() {
+	w, lasts := v.w, v.w.plan.deadline
+	w.totals.Faults[faultDuel]++
+	w.trace.line(w.now, v.leader.index, onFault, [3]uint64{uint64(faultDuel), uint64(v.fault), uint64(lasts)}, faultDuel.String)
+	v.after(lasts+8*v.trip, func() {})
+	switch v.fault {
+	case leaderCrashes:
+		w.vote = nil
+		v.isolate(v.follower, lasts)
+		v.leader.crash(v.r, 5*millisecond)
+		v.useKey(v.leader, lasts/2, false)
+	case followerCrashes:
+		v.follower.slowUntil = w.now + 20*v.trip
+		v.isolate(v.leader, lasts)
+		v.after(2*v.trip, func() { v.follower.crash(v.r, 5*millisecond) })
+		v.useKey(v.third, lasts/2, false)
+	case leaderReads:
+		v.useKey(v.leader, 3*v.trip, true)
+	case acceptIsLate:
+		w.cut(lasts, func(from, to *node) bool { return from == v.third && to == v.leader })
+		v.third.suspect(v.leader, w.now+lasts)
+		v.useKey(v.third, 0, false)
+	}
+}
+
+// isolate cuts a node off. Messages that are under way still arrive.
+func (v *loneVote) isolate(n *node, lasts Time) {
+	v.w.cut(lasts, func(from, to *node) bool { return from == n || to == n })
+}
+
+func (v *loneVote) useKey(n *node, in Time, reads bool) {
+	v.after(in, func() { v.write(n, v.draw(v.key, reads)) })
 }
