@@ -167,14 +167,14 @@ Duration: 4s, Total samples = 100ms
 -----------+-------------------------------------------------------
       10ms   internal/runtime/syscall/linux.Syscall6
              internal/poll.(*FD).Write
-             github.com/rondokv/rondo/cluster/peer.(*writer).put (inline)
-             github.com/rondokv/rondo/cluster/peer.(*link).write
+             github.com/rondokv/rondo/cluster/member/peer.(*writer).put (inline)
+             github.com/rondokv/rondo/cluster/member/peer.(*link).write
 -----------+-------------------------------------------------------
        label:x
       60ms   hash/crc32.update
              github.com/rondokv/rondo/cluster/wire.Decode
-             github.com/rondokv/rondo/cluster/peer.(*reader).message
-             github.com/rondokv/rondo/cluster/peer.(*reader).run
+             github.com/rondokv/rondo/cluster/member/peer.(*reader).message
+             github.com/rondokv/rondo/cluster/member/peer.(*reader).run
 -----------+-------------------------------------------------------
       20ms   runtime.memmove
              github.com/cockroachdb/pebble/v2/vfs.(*syncingFile).Write

@@ -6,7 +6,7 @@
 //
 // The linker sets the switch, so the tests and the shipped binary use the same compiled packages. The scripts in .ci turn it on with
 //
-//	-ldflags=-X=github.com/rondokv/rondo/internal/stdx/invariants.mode=on
+//	-ldflags=-X=github.com/rondokv/rondo/internal/invariants.mode=on
 //
 // A disabled block costs one branch. The compiler still sees the block, so it must not make a variable escape to the heap.
 //
