@@ -222,7 +222,7 @@ func (l lister) ReadTypes(db uint8, keys []*keyspace.Listed) (err error) {
 		t := &steps[i]
 		t.Invocation = s.srv.table.find(name).invocation(plainMode, [][]byte{name, key.Name}, db)
 		op, _ := t.Parse() // TYPE accepts any name
-		s.exec.StartRead(t, op, consistency.Levels{Read: l.level})
+		s.exec.StartRead(t, op, nil, consistency.Levels{Read: l.level})
 	}
 	s.exec.Settle()
 	for i, key := range keys {

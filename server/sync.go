@@ -120,7 +120,7 @@ func (x *exportSource) Read(reads []export.Read) {
 			t.Reply = bad.Value()
 			continue
 		}
-		s.exec.StartRead(t, op, consistency.Levels{})
+		s.exec.StartRead(t, op, op, consistency.Levels{})
 	}
 	s.exec.Settle()
 	for i, t := range x.steps[:len(reads)] {

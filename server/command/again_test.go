@@ -89,9 +89,7 @@ type effect struct {
 func effectOf(p *partition, op command.Op, random bool) effect {
 	a := p.attempt(op, showing{})
 	o := effect{reply: show(a.reply), changes: append([]object.Change(nil), a.m.Changes...)}
-	if e, ok := op.(command.Eventful); ok {
-		o.events = append(o.events, e.Events()...)
-	}
+	o.events = append(o.events, op.Events()...)
 	if random {
 		o.reply, o.changes = fmt.Sprint(strings.Count(o.reply, "$"), len(o.changes)), nil
 	}
@@ -118,8 +116,8 @@ func TestEveryCommandEvaluatedAgain(t *testing.T) {
 		{"on missing keys", alone(empty, showing{}), large},
 		{"on keys that are deleted since", alone(large, showing{}), empty},
 		{"in a batch", func(op command.Op) {
-			if b := command.NewBatch(membersOf(op, constant(resp.OK())), nil, stoppedClock); b != nil {
-				large.attempt(batchOp{b}, showing{})
+			if b := command.NewBatch(membersOf(op, constant{reply: resp.OK()}), nil, stoppedClock); b != nil {
+				large.attempt(batchOp{Batch: b}, showing{})
 			}
 		}, large},
 	}

@@ -292,12 +292,13 @@ func (t *Multi) runIn(s *Steps, random uint64) resp.Value {
 // separate commands, even if they run as one Multi.
 func Compound(op Op) bool {
 	switch inner := Inner(op).(type) {
-	case *Program, *FeedAppend:
+	case *Program:
 		return true
 	case *Multi:
 		return inner.exec || slices.ContainsFunc(inner.ops, Compound)
+	default:
+		return inner.Traits().Compound || len(op.Reads().Keys) > 1
 	}
-	return len(op.Reads().Keys) > 1
 }
 
 // IsCompound reports whether any member is Compound.

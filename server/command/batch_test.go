@@ -15,7 +15,10 @@ import (
 )
 
 // batchOp lets a store run a batch.
-type batchOp struct{ *command.Batch }
+type batchOp struct {
+	command.Defaults
+	*command.Batch
+}
 
 func (b batchOp) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	if b.Batch.Eval(in, v, m); b.Len() == 0 {
@@ -36,7 +39,7 @@ func (s *store) runQueue(members []command.Member, nanos func() int64) (sizes []
 	for len(members) > 0 {
 		n := 1
 		if b := command.NewBatch(members, nil, nanos); b != nil {
-			s.run(batchOp{b})
+			s.run(batchOp{Batch: b})
 			n = b.Len()
 		} else {
 			m := members[0]
@@ -131,8 +134,8 @@ func (s *store) randomMember(rnd *rand.Rand, full *bool, sent *[]string) command
 // outcome shows all that a finished member has left.
 func outcome(m command.Member) string {
 	text := show(*m.Reply)
-	if e, ok := m.Op.(command.Eventful); ok && !m.State.Unchanged {
-		text += fmt.Sprint(" events ", e.Events())
+	if !m.State.Unchanged {
+		text += fmt.Sprint(" events ", m.Op.Events())
 	}
 	if r := command.ReportOf(m.Op); r != nil {
 		text += fmt.Sprintf(" report %+v", *r)
@@ -257,7 +260,7 @@ func TestBatchGivesCacheKeysTheirExpiry(t *testing.T) {
 		ops = append(ops, s.queueText(step[0])[0])
 	}
 	members := membersOf(ops...)
-	s.run(cacheBatch{batchOp{command.NewBatch(members, nil, stoppedClock)}})
+	s.run(cacheBatch{batchOp{Batch: command.NewBatch(members, nil, stoppedClock)}})
 	for i, step := range steps {
 		if got := show(*members[i].Reply); strings.TrimLeft(got, ":+") != strings.TrimLeft(step[1], ":") {
 			t.Errorf("member %d, %s: got %s, want %s", i, step[0], got, step[1])

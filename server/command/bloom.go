@@ -58,8 +58,8 @@ func filteringEach(mode filterMode) Parser {
 	}
 }
 
-// sharesRows implements rowSharer: each command reads the layers.
-func (*onFilter) sharesRows() {}
+// Traits has SharesRows, because each command reads the layers.
+func (*onFilter) Traits() Traits { return Traits{SharesRows: true} }
 
 // Reads implements Op.
 func (o *onFilter) Reads() object.ReadSet {

@@ -193,6 +193,7 @@ func (c *clusterKeys) appendExisting(dst []ListedKey, keys []object.KeyRef) []Li
 
 // existingKeys finds out which keys exist, and their types.
 type existingKeys struct {
+	Defaults
 	keys  []object.KeyRef
 	found []ListedKey
 }

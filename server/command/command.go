@@ -12,7 +12,46 @@ type Op interface {
 	// Eval decides: it is pure, sees the state of its keys in v and what it may know else in in, adds what it changes
 	// to m and returns the reply. It must leave m empty when the reply is an error. It may run again on a newer view.
 	Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value
+	// Events returns the keyspace events of the latest evaluation. They count once the operation is stored.
+	Events() []Event
+
+	// The remaining methods are called on Inner(op), so a wrapper need not pass them on.
+
+	// Lookups returns the keys that the latest evaluation found and missed; nil if the operation does not count them.
+	Lookups() *tally
+	// LongReply returns the description of the latest reply; nil if the reply was whole.
+	LongReply() *Long
+	// Traits returns the facts about the operation that its read set does not show.
+	Traits() Traits
 }
+
+// Traits say how an operation is batched, fetched and repeated. Most operations have none.
+type Traits struct {
+	// SharesRows says that it reads mostly the same rows as other operations on its key, although it names ranges: see Joins.
+	SharesRows bool
+	// Compound makes the function Compound true, although the operation has one key.
+	Compound bool
+	// Searches and NeverSearches decide the function Searches, whatever the read set is.
+	Searches, NeverSearches bool
+	// Overwrites names the fields that the operation replaces, and Until is the expiry that it sets, or nil: see Repeat.
+	Overwrites Overwrite
+	Until      *deadline
+}
+
+// Defaults has the methods of Op that most operations do not need. Embed it as the first field, where it takes no memory.
+type Defaults struct{}
+
+// Events returns no events.
+func (Defaults) Events() []Event { return nil }
+
+// Lookups returns no tally.
+func (Defaults) Lookups() *tally { return nil }
+
+// LongReply returns no description.
+func (Defaults) LongReply() *Long { return nil }
+
+// Traits returns no traits.
+func (Defaults) Traits() Traits { return Traits{} }
 
 // Parser makes the operation of one command. args[0] is the command's name, the arity has been checked, and args are the
 // operation's to keep: they are never changed after. Where the arguments are wrong it returns a nil Op and the error reply.

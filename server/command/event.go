@@ -54,23 +54,15 @@ type Event struct {
 	value outbox.Value // of an expired key, for the change feed only
 }
 
-// Eventful is implemented by operations that tell which events they caused. The answer counts once the operation is stored, and until it is
-// evaluated again.
-type Eventful interface{ Events() []Event }
-
-func eventsOf(op Op) []Event {
-	if e, ok := op.(Eventful); ok {
-		return e.Events()
-	}
-	return nil
-}
-
 // AddEvents gives the change feed the events of a write's latest evaluation.
 func AddEvents(to *outbox.Events, op Op) {
+	if op == nil {
+		return
+	}
 	if r, ok := Inner(op).(*Repeat); ok { // the record of the first run may be on too few replicas
 		op = r.op
 	}
-	for _, e := range eventsOf(op) {
+	for _, e := range op.Events() {
 		to.AddWithValue(outbox.Class(e.Class), e.Name, e.Key, e.value)
 	}
 }
@@ -135,7 +127,7 @@ type missing struct {
 	events []Event
 }
 
-// Events implements Eventful.
+// Events implements Op.
 func (o *missing) Events() []Event { return o.events }
 
 // Eval implements Op.
@@ -169,7 +161,7 @@ func classOf(c *resp.Command) EventClass {
 	return EventGeneric
 }
 
-// Events implements Eventful.
+// Events implements Op.
 func (o *noting) Events() []Event { return o.events }
 
 // Eval implements Op. It works out the state of the keys after the changes, since Redis tells of keys that appear and vanish.
@@ -334,10 +326,13 @@ func notifyAs(name string) notifier {
 
 // notifyPairs is the notifier of MSET and its variants. A key that is named twice has its events twice.
 func notifyPairs(o *noting, ts []touch) {
-	keys := o.Op.(interface {
-		named() int
-		at(i int) int
-	})
+	var keys *keyList
+	switch op := o.Op.(type) {
+	case *mSet:
+		keys = &op.keyList
+	case *mSetEx:
+		keys = &op.keyList
+	}
 	for i := range keys.named() {
 		t := &ts[keys.at(i)]
 		if t.deleted {
@@ -352,11 +347,11 @@ func notifyPairs(o *noting, ts []touch) {
 	}
 }
 
-// Events implements Eventful: those of all operations, in their order.
+// Events implements Op: those of all operations, in their order.
 func (t *Multi) Events() []Event {
 	var all []Event
 	for _, op := range t.ops {
-		all = append(all, eventsOf(op)...)
+		all = append(all, op.Events()...)
 	}
 	return all
 }

@@ -16,7 +16,7 @@ func (s *store) eventsOf(line string, classes command.EventClass) string {
 	op, _ := s.parse(byteArgs(words(line)))
 	s.run(op)
 	var told []string
-	for _, e := range op.(command.Eventful).Events() {
+	for _, e := range op.Events() {
 		told = append(told, fmt.Sprintf("%s %s", e.Key.Name, e.Name))
 	}
 	return strings.Join(told, ", ")

@@ -42,6 +42,9 @@ type expire struct {
 	options expireOption
 }
 
+// Traits implements Op.
+func (o *expire) Traits() Traits { return Traits{Overwrites: OverwritesExpiry, Until: &o.until} }
+
 func expiring(command string, form deadlineForm) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		options, err := parseExpireOptions(args[3:])
@@ -142,6 +145,9 @@ func timeLeft(form deadlineForm) evalKey {
 
 // persist is PERSIST. It has a type of its own so that Repeat can recognize it.
 type persist struct{ *keyOp }
+
+// Traits implements Op.
+func (persist) Traits() Traits { return Traits{Overwrites: OverwritesExpiry} }
 
 // Reads implements Op.
 func (o persist) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:], KeepsStrings: true} }

@@ -34,6 +34,9 @@ func (overLimit) Eval(*object.Input, *object.View, *object.Mutation) resp.Value 
 	return resp.ErrOOM.Value()
 }
 
+// Events returns no events, because a refused command has not run.
+func (overLimit) Events() []Event { return nil }
+
 // OverLimit reports whether maxmemory refuses a command, unless it is part of an operation that was admitted.
 func OverLimit(op Op) bool {
 	_, over := op.(overLimit)

@@ -279,6 +279,9 @@ type fieldCall struct {
 	now, until int64 // ms since the Unix epoch; until is 0 if no time is given
 }
 
+// Traits hides those of namedElements, because the changes depend on the rows.
+func (*fieldCall) Traits() Traits { return Traits{} }
+
 type evalFields func(c fieldCall, k *object.KeyState, m *object.Mutation) resp.Value
 
 // on returns the operation of a command with these options. As in Redis, WRONGTYPE comes before the errors in the arguments, except for

@@ -28,10 +28,19 @@ type tally struct {
 	hits, misses int64
 }
 
-// tallied is an operation that notes what it looks up.
-type tallied interface{ lookups() *tally }
+// Lookups returns the tally itself. An operation embeds it at a lesser depth than Defaults.
+func (t *tally) Lookups() *tally { return t }
 
-func (t *tally) lookups() *tally { return t }
+// notedBy returns the tally that an operation has filled at this node, or nil. op may be nil.
+func notedBy(op Op) *tally {
+	if op == nil {
+		return nil
+	}
+	if t := Inner(op).Lookups(); t != nil && t.noted {
+		return t
+	}
+	return nil
+}
 
 // beginLookups forgets an earlier evaluation.
 func (t *tally) beginLookups() { *t = tally{noted: true} }
@@ -55,8 +64,8 @@ func (h Hits) Found(op Op, args [][]byte, v *resp.Value) (hits, misses int64) {
 	if h == HitNone || h == HitWithGet && !asksForOld(args) {
 		return 0, 0
 	}
-	if o, ok := Inner(op).(tallied); ok && o.lookups().noted {
-		return o.lookups().hits, o.lookups().misses
+	if t := notedBy(op); t != nil {
+		return t.hits, t.misses
 	}
 	there := true
 	switch {

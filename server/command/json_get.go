@@ -19,6 +19,9 @@ type jsonGet struct {
 	query    jsonQuery
 }
 
+// Traits has Searches, because a subtree is read once it is known to exist.
+func (*jsonGet) Traits() Traits { return Traits{Searches: true} }
+
 func parseJSONGet(args [][]byte, db uint8) (Op, resp.Value) {
 	o := &jsonGet{oneKey: onKey(args[1], db)}
 	if bad := o.query.parse(args[2:]); bad != "" {
@@ -46,6 +49,9 @@ type jsonMGet struct {
 	jsonKeys
 	query jsonQuery
 }
+
+// Traits has Searches, because a subtree is read once it is known to exist.
+func (*jsonMGet) Traits() Traits { return Traits{Searches: true} }
 
 func parseJSONMGet(args [][]byte, db uint8) (Op, resp.Value) {
 	path, bad := parseJSONPath(args[len(args)-1])

@@ -21,6 +21,9 @@ type jsonOp struct {
 	eval     evalJSON
 }
 
+// Traits has Searches, because a subtree is read once it is known to exist.
+func (*jsonOp) Traits() Traits { return Traits{Searches: true} }
+
 // evalJSON returns the reply, which counts only if the run has not failed. It sets r.changed after it has edited r.root.
 type evalJSON func(r *jsonRun, path jsonpath.Path) resp.Value
 

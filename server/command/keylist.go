@@ -7,6 +7,7 @@ import (
 
 // oneKey is the read set of an operation on one key. The array saves an allocation.
 type oneKey struct {
+	Defaults
 	keys [1]object.KeyRef
 }
 
@@ -65,6 +66,7 @@ func onlyKey(t object.Type, eval evalKey) Parser {
 
 // keyList is the read set of an operation on several keys, no two equal however often an argument names one.
 type keyList struct {
+	Defaults
 	keys []object.KeyRef
 	// place[i] is the index in keys of the i-th argument that names a key; nil when they are in step.
 	place []int32
@@ -128,6 +130,9 @@ type keysOp struct {
 	strings bool // see object.ReadSet.Strings
 	heads   bool // see object.ReadSet.Heads
 }
+
+// Traits implements Op.
+func (*keysOp) Traits() Traits { return Traits{Overwrites: OverwritesKeys} }
 
 type evalKeys func(o *keysOp, v *object.View, m *object.Mutation) resp.Value
 

@@ -108,7 +108,7 @@ func (k *Keyspace) first(db uint8, cursor uint64) (name []byte, ok bool, err err
 
 // Flush deletes the keys of some databases one by one, as a write of the script. As in Redis, it causes no keyspace notifications.
 func (k *Keyspace) Flush(dbs object.DBSet) error {
-	var all dropKeys
+	var all []object.KeyRef
 	for db := range dbs.All() {
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
 			var err error
@@ -122,28 +122,31 @@ func (k *Keyspace) Flush(dbs object.DBSet) error {
 		}
 	}
 	k.s.Admit()
-	k.s.Call(all)
+	k.s.Call(dropKeys{keys: all})
 	return nil
 }
 
 // dropKeys deletes keys, expired ones too.
-type dropKeys []object.KeyRef
+type dropKeys struct {
+	Defaults
+	keys []object.KeyRef
+}
 
 // Reads implements Op.
-func (o dropKeys) Reads() object.ReadSet { return object.ReadSet{Keys: o} }
+func (o dropKeys) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys} }
 
 // Eval implements Op.
 func (o dropKeys) Eval(_ *object.Input, _ *object.View, m *object.Mutation) resp.Value {
-	for i := range o {
+	for i := range o.keys {
 		m.Delete(i)
 	}
 	return resp.OK()
 }
 
-// Events implements Eventful, for the change feed only.
+// Events implements Op, for the change feed only.
 func (o dropKeys) Events() []Event {
-	events := make([]Event, len(o))
-	for i, key := range o {
+	events := make([]Event, len(o.keys))
+	for i, key := range o.keys {
 		events[i] = Event{Class: EventClass(outbox.ClassUnpublished), Name: "del", Key: key}
 	}
 	return events

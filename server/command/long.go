@@ -34,12 +34,6 @@ type Elements interface {
 	Each(fn func(name []byte, e *object.ElementRow) bool) error
 }
 
-// LongReader is an operation that may answer with a description. LongReply returns that of its last evaluation, nil when the reply was whole.
-type LongReader interface {
-	Op
-	LongReply() *Long
-}
-
 // longKey is an operation on one key that sees all its elements, but can do without where they are many.
 type longKey struct {
 	wholeKey
@@ -78,7 +72,7 @@ func (o *longKey) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 	return reply
 }
 
-// LongReply implements LongReader.
+// LongReply implements Op.
 func (o *longKey) LongReply() *Long { return o.long }
 
 // showing parses HGETALL, HKEYS, HVALS and SMEMBERS.

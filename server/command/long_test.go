@@ -38,7 +38,7 @@ func TestLongReply(t *testing.T) {
 		view := object.View{Keys: []object.KeyState{s.load(&count, 0, s.now)}}
 		view.Keys[0].Long = true
 		reply := op.Eval(&object.Input{}, &view, new(object.Mutation))
-		long := op.(command.LongReader).LongReply()
+		long := op.LongReply()
 		if want.long == nil {
 			if long != nil || reply.Str != want.reply.Str {
 				t.Errorf("%s: %+v, %+v, want %+v", line, long, reply, want.reply)
@@ -56,7 +56,7 @@ func TestLongReply(t *testing.T) {
 		}
 		// The next evaluation has all of them in its view.
 		view.Keys[0] = s.load(&reads, 0, s.now)
-		if reply := op.Eval(&object.Input{}, &view, new(object.Mutation)); len(reply.Elems) == 0 || op.(command.LongReader).LongReply() != nil {
+		if reply := op.Eval(&object.Input{}, &view, new(object.Mutation)); len(reply.Elems) == 0 || op.LongReply() != nil {
 			t.Errorf("%s of a loaded collection: %+v", line, reply)
 		}
 	}

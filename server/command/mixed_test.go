@@ -5,10 +5,14 @@ import (
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // otherSide is what the other side of a split wrote to k: an element, though k is a string here.
-type otherSide struct{ sub []byte }
+type otherSide struct {
+	command.Defaults
+	sub []byte
+}
 
 func (o *otherSide) Reads() object.ReadSet {
 	return object.ReadSet{Keys: []object.KeyRef{{Name: []byte("k")}}, Elements: []object.ElementRef{{Sub: o.sub}}}
@@ -33,7 +37,7 @@ func TestWritesDropTheOtherType(t *testing.T) {
 		s := newStore(t)
 		s.do("SET", "k", "text")
 		s.do("SADD", "other", "z")
-		s.run(&otherSide{c.sub})
+		s.run(&otherSide{sub: c.sub})
 		if got := s.do(words(c.command)...); got.IsError() {
 			t.Errorf("%s: %s", c.command, show(got))
 		}

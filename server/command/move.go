@@ -11,6 +11,7 @@ import (
 
 // twoKeys is the read set of an operation from key 0 to key 1, which are one when both are the same.
 type twoKeys struct {
+	Defaults
 	keys [2]object.KeyRef
 	same bool
 }

@@ -12,6 +12,7 @@ import (
 // transaction's and sees what those before it did. An operation that fails is an error among the replies; the others
 // stand, as in Redis.
 type Multi struct {
+	Defaults
 	footprint
 	ops     []Op
 	blind   bool
@@ -92,15 +93,14 @@ func fromListEnd(r *object.Run) bool {
 	return bytes.Equal(r.From, listFrom) && r.Most > 0 && r.Skip == 0
 }
 
-// rowSharer is an operation that reads mostly the same rows as its neighbours on the same key, although it names ranges.
-type rowSharer interface{ sharesRows() }
-
 // Joins reports whether an operation costs no more within a transaction than alone.
 func Joins(op Op) bool {
-	switch Inner(op).(type) {
+	inner := Inner(op)
+	switch inner.(type) {
 	case *Multi, *Program:
 		return false
-	case rowSharer:
+	}
+	if inner.Traits().SharesRows {
 		return len(op.Reads().Keys) == 1
 	}
 	r := op.Reads()

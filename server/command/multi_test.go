@@ -13,12 +13,15 @@ import (
 )
 
 // constant is an operation on no key that has a fixed reply.
-type constant resp.Value
+type constant struct {
+	command.Defaults
+	reply resp.Value
+}
 
 func (constant) Reads() object.ReadSet { return object.ReadSet{Blind: true} }
 
 func (c constant) Eval(*object.Input, *object.View, *object.Mutation) resp.Value {
-	return resp.Value(c)
+	return c.reply
 }
 
 // queue parses lines as MULTI does: what has wrong arguments replies so when its turn comes.
@@ -27,7 +30,7 @@ func (s *store) queue(lines ...[]string) []command.Op {
 	for i, line := range lines {
 		op, reply := s.parse(byteArgs(line))
 		if op == nil {
-			op = constant(reply)
+			op = constant{reply: reply}
 		}
 		ops[i] = op
 	}
@@ -47,7 +50,7 @@ func ref(name string) object.KeyRef { return object.KeyRef{Name: []byte(name)} }
 func TestMulti(t *testing.T) {
 	s := newStore(t)
 	ops := s.queueText("SET k 5; INCR k; SET k v FOO; APPEND k 1; INCRBY k x; RENAME k m; INCR m; GET k; DEL m; INCR m; EXPIRE m 10; TTL m")
-	ops = append(ops, constant(resp.Pong()))
+	ops = append(ops, constant{reply: resp.Pong()})
 	got := show(s.run(command.NewMulti(ops, nil)))
 	want := "*13 +OK :6 -ERR syntax error :2 -ERR value is not an integer or out of range +OK :62 $-1 :1 :1 :1 :10 +PONG"
 	if got != want {
@@ -66,7 +69,7 @@ func TestMultiOfNothing(t *testing.T) {
 	if got := show(s.run(command.NewMulti(nil, nil))); got != "*0" {
 		t.Error(got)
 	}
-	if got := show(s.run(command.NewMulti([]command.Op{constant(resp.Pong())}, nil))); got != "*1 +PONG" || !s.read.Blind {
+	if got := show(s.run(command.NewMulti([]command.Op{constant{reply: resp.Pong()}}, nil))); got != "*1 +PONG" || !s.read.Blind {
 		t.Errorf("%s, %+v", got, s.read)
 	}
 }
@@ -210,7 +213,7 @@ func TestMultiPassesTime(t *testing.T) {
 }
 
 // dice replies with its random bits.
-type dice struct{}
+type dice struct{ command.Defaults }
 
 func (dice) Reads() object.ReadSet { return object.ReadSet{} }
 func (dice) Eval(in *object.Input, _ *object.View, _ *object.Mutation) resp.Value {

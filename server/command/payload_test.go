@@ -73,7 +73,7 @@ func TestRestoreLimitAndEvents(t *testing.T) {
 		op, _ := s.parse(byteArgs([]string{"RESTORE", "k", step.ttl, sealed("\x00\x03abc"), "REPLACE", "ABSTTL"}))
 		s.run(op)
 		var names []string
-		for _, e := range op.(command.Eventful).Events() {
+		for _, e := range op.Events() {
 			names = append(names, e.Name)
 		}
 		if fmt.Sprint(names) != step.want {

@@ -15,6 +15,7 @@ import (
 // it has changed counts, and it runs again from the start with the same time and the same random numbers. For TIME, see scriptTime.
 // With ReachRing each evaluation has its own time, since other clients may have changed the keys in between.
 type Program struct {
+	Defaults
 	footprint
 	main    func(s *Steps) resp.Value
 	reach   Reach
@@ -95,7 +96,7 @@ func (p *Program) AppendBody(dst []byte) []byte {
 	return AppendTouched(dst, p.union.keys, new(p.Passed()))
 }
 
-// Events implements Eventful: those of all that it ran, in their order.
+// Events implements Op: those of all that it ran, in their order.
 func (p *Program) Events() []Event { return p.events }
 
 // Reads implements Op: all that was touched so far.

@@ -12,6 +12,7 @@ import (
 
 // askingOp asks for other rows in each try, and replies in the last try. It also reads its whole key, so no try needs a new view.
 type askingOp struct {
+	command.Defaults
 	rows      func(try int) []object.ElementRef
 	try, last int
 }

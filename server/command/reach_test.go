@@ -170,7 +170,7 @@ func TestSpanningBatch(t *testing.T) {
 		if likely := names(b.Likely()); !slices.Equal(likely, []string{"declared"}) {
 			t.Errorf("likely keys: %q", likely)
 		}
-		if _, m := r.eval(batchOp{b}, 5000); b.Len() != want || len(m.Changes) != want {
+		if _, m := r.eval(batchOp{Batch: b}, 5000); b.Len() != want || len(m.Changes) != want {
 			t.Errorf("with loads of %d ns the batch has %d members and %d changes, want %d", wait, b.Len(), len(m.Changes), want)
 		}
 		if own := names(members[1].Op.Reads().Keys); !slices.Equal(own, []string{"k1"}) {

@@ -10,13 +10,12 @@ import (
 // such an operation once more, to fetch these rows with no partition locked.
 func Searches(op Op) bool {
 	reads := op.Reads()
-	switch op := Inner(op).(type) {
-	case *rangeOp: // the string may have pages
-		return !op.lengthOnly
-	case *jsonOp, *jsonGet, *jsonMGet: // a subtree is read once it is known to exist
-		return true
-	case *Multi:
-		return op.open || op.strings && !reads.Strings || slices.ContainsFunc(op.ops, Searches)
+	inner := Inner(op)
+	if t, ok := inner.(*Multi); ok {
+		return t.open || t.strings && !reads.Strings || slices.ContainsFunc(t.ops, Searches)
+	}
+	if traits := inner.Traits(); traits.Searches || traits.NeverSearches {
+		return traits.Searches
 	}
 	return reads.Open || slices.ContainsFunc(reads.Elements, func(e object.ElementRef) bool { return e.Run != nil })
 }

@@ -15,6 +15,7 @@ import (
 // The pop took its elements from one end. It cannot have missed an element that is older than the pop, but may have missed newer ones. So a renewal
 // goes in from that end until it has passed as many older elements as the pop takes.
 type Renewal struct {
+	Defaults
 	after object.HLC // the pop was forwarded at this reading
 	keys  union
 	ends  []popEnd

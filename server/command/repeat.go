@@ -31,10 +31,22 @@ type FirstRun struct {
 // Repeat runs an overwrite a second time, with a later stamp that covers the first run wherever that is stored. It runs only if no client can
 // tell two runs from one. docs/design/replication.md#overwrites lists the cases.
 type Repeat struct {
+	Defaults
 	op    Op
 	first FirstRun
 	ran   bool
 }
+
+// Overwrite names the fields that an operation replaces or removes, whatever they held. It is 0 if these depend on the rows.
+type Overwrite uint8
+
+// The kinds of overwrite.
+const (
+	OverwritesStrings  Overwrite = iota + 1 // SET: whole keys, with strings
+	OverwritesKeys                          // DEL: whole keys
+	OverwritesExpiry                        // EXPIRE, PERSIST: the expiry of one key
+	OverwritesElements                      // HSET, SREM: the elements in its read set
+)
 
 // ErrUndecided is the reply of a Repeat that did not run. If the Repeat has a Limit, its excuse follows.
 const ErrUndecided resp.Error = "TIMEOUT unknown, another write came in between"
@@ -113,7 +125,7 @@ func (r *Repeat) keepState(in *object.Input, v *object.View, m *object.Mutation)
 		c := &m.Changes[i]
 		k := &v.Keys[c.Key]
 		earliest := c.ExpireAt
-		if until, ok := deadlineOf(r.op); ok {
+		if until := Inner(r.op).Traits().Until; until != nil {
 			earliest, _ = until.at(min(r.first.After.UnixMilli(), in.Now()))
 		}
 		if c.Clear == object.ClearAll || k.ExpireAt() < earliest || k.ExpireAt() > c.ExpireAt || c.SetValue && !holdsValue(k, c) {
@@ -136,17 +148,6 @@ func holdsValue(k *object.KeyState, c *object.Change) bool {
 	return !text.IsInt && bytes.Equal(text.Bytes, c.Bytes)
 }
 
-// deadlineOf returns the expiry that an overwrite sets, if it has one.
-func deadlineOf(op Op) (deadline, bool) {
-	switch op := Inner(op).(type) {
-	case *expiringSet:
-		return op.deadline, true
-	case *expire:
-		return op.until, true
-	}
-	return deadline{}, false
-}
-
 // harmsSiblings reports whether a second run could be told from one run, because a key keeps siblings. A later stamp covers no sibling:
 // a value that only the dead primary has stored would return with that node, even after a client has replaced the second value. And a
 // second deletion would remove the values that the first one has left, if that shows.
@@ -161,13 +162,10 @@ func (r *Repeat) harmsSiblings(v *object.View, shows bool) bool {
 
 // setsStrings reports whether an operation whose recovery is ByRepeat writes a string.
 func setsStrings(op Op) bool {
-	switch op := Inner(op).(type) {
-	case *plainSet, *expiringSet, *mSet:
-		return true
-	case *Multi:
-		return slices.ContainsFunc(op.ops, setsStrings)
+	if t, ok := Inner(op).(*Multi); ok {
+		return slices.ContainsFunc(t.ops, setsStrings)
 	}
-	return false
+	return Inner(op).Traits().Overwrites == OverwritesStrings
 }
 
 // latest returns the stamp of the latest write to the elements that the operation names, or to the whole of a key of which it names none.
@@ -230,25 +228,26 @@ func (r *Repeat) target(in *object.Input, v *object.View, latest object.Stamp) t
 	cleared := func(k *object.KeyState) object.Stamp { return object.MaxOf(k.Database, k.Row.Tombstone) }
 	expiry := func(k *object.KeyState) object.Stamp { return object.MaxOf(k.Database, k.Row.Expiry.Stamp) }
 	siblings := slices.ContainsFunc(v.Keys, func(k object.KeyState) bool { return k.KeepsSiblings || k.Row.Siblings != nil })
-	switch op := Inner(r.op).(type) {
-	case *Multi: // its evaluation changes the view, so nothing may be refused afterwards
+	_, multi := Inner(r.op).(*Multi)
+	switch op := Inner(r.op).Traits(); {
+	case multi: // its evaluation changes the view, so nothing may be refused afterwards
 		t.newest = latest.HLC
-	case *plainSet, *expiringSet, *mSet, *keysOp:
+	case op.Overwrites == OverwritesStrings, op.Overwrites == OverwritesKeys:
 		for i := range v.Keys {
 			t.add(cleared(&v.Keys[i]), true)
 			t.add(expiry(&v.Keys[i]), false)
 		}
-		t.sameReply = setsStrings(op)
-	case *expire:
+		t.sameReply = op.Overwrites == OverwritesStrings
+	case op.Overwrites == OverwritesExpiry && op.Until != nil:
 		t.add(expiry(&v.Keys[0]), true)
-		if at, _ := op.until.at(in.Now()); at <= in.Now() { // it deletes the key
+		if at, _ := op.Until.at(in.Now()); at <= in.Now() { // it deletes the key
 			t.add(cleared(&v.Keys[0]), false)
 		}
 		t.sameReply, t.expiry = true, true
-	case persist:
+	case op.Overwrites == OverwritesExpiry:
 		t.add(expiry(&v.Keys[0]), true)
 		t.expiry = true
-	case *namedElements, *addZSet:
+	case op.Overwrites == OverwritesElements:
 		for _, e := range r.op.Reads().Elements {
 			t.addElement(&v.Keys[e.Key], e.Sub, cleared(&v.Keys[e.Key]))
 		}
@@ -275,12 +274,12 @@ func (t *target) addElement(k *object.KeyState, sub []byte, cleared object.Stamp
 	}
 }
 
-// Events implements Eventful. A first run that is known to be stored has had the events.
+// Events implements Op. A first run that is known to be stored has had the events.
 func (r *Repeat) Events() []Event {
 	if !r.ran || r.first.Primary != 0 {
 		return nil
 	}
-	return eventsOf(r.op)
+	return r.op.Events()
 }
 
 // AppendRepeatBody appends the second run of the operation whose body op appends.

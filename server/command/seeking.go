@@ -17,6 +17,7 @@ import (
 // The operation is Open, so a standalone node loads as it goes. In a cluster the coordinator learns the read set from its own rows, and
 // the replicas are asked once.
 type seeking struct {
+	Defaults
 	tally
 	keys []object.KeyRef
 	eval func(s *seeking) resp.Value
@@ -88,8 +89,11 @@ func (s *seeking) appendReaders(dst []object.ElementRef) []object.ElementRef {
 	return dst
 }
 
-// sharesRows implements rowSharer: the commands on a key begin at the same rows.
-func (*seeking) sharesRows() {}
+// Traits has SharesRows, because the commands on a key begin at the same rows.
+func (*seeking) Traits() Traits { return Traits{SharesRows: true} }
+
+// Lookups returns the tally, which is no closer than Defaults.
+func (s *seeking) Lookups() *tally { return &s.tally }
 
 // Reads implements Op.
 func (s *seeking) Reads() object.ReadSet {

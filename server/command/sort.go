@@ -242,6 +242,7 @@ type sortValue struct {
 
 // inline is an operation that a built-in program makes for one of its steps.
 type inline struct {
+	Defaults
 	reads object.ReadSet
 	eval  func(in *object.Input, v *object.View, m *object.Mutation) resp.Value
 }
@@ -302,7 +303,7 @@ func (x *patternSort) run() resp.Value {
 	case !x.store:
 		return sortReply(shown)
 	}
-	var store Op = &inline{object.ReadSet{Keys: x.keys[:1]}, func(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	var store Op = &inline{reads: object.ReadSet{Keys: x.keys[:1]}, eval: func(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 		return storeSorted(in, v, m, shown)
 	}}
 	if x.events != 0 {
@@ -313,7 +314,7 @@ func (x *patternSort) run() resp.Value {
 
 // read runs a step that only looks at keys.
 func (x *patternSort) read(reads object.ReadSet, look func(v *object.View)) resp.Error {
-	var op Op = &inline{reads, func(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
+	var op Op = &inline{reads: reads, eval: func(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
 		look(v)
 		return resp.OK()
 	}}

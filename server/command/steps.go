@@ -87,7 +87,7 @@ func (s *Steps) Call(op Op) resp.Value {
 		return programOf(op).main(s)
 	}
 	reply := s.step(op, &reads, draw(s.p.rand, s.calls))
-	s.p.events = append(s.p.events, eventsOf(op)...)
+	s.p.events = append(s.p.events, op.Events()...)
 	return reply
 }
 

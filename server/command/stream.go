@@ -154,8 +154,8 @@ func newOnStream(name []byte, db uint8, eval evalStream) *onStream {
 	return &onStream{oneKey: onKey(name, db), eval: eval}
 }
 
-// sharesRows implements rowSharer: each command reads the writer rows.
-func (*onStream) sharesRows() {}
+// Traits has SharesRows, because each command reads the writer rows.
+func (*onStream) Traits() Traits { return Traits{SharesRows: true} }
 
 // Reads implements Op.
 func (o *onStream) Reads() object.ReadSet {

@@ -19,6 +19,9 @@ type FeedAppend struct {
 	options FeedOptions
 }
 
+// Traits implements Op.
+func (*FeedAppend) Traits() Traits { return Traits{SharesRows: true, Compound: true} }
+
 // FeedReset is the event of an entry that announces a gap in the change feed.
 const FeedReset = "reset"
 

@@ -49,10 +49,8 @@ func (streamType) excerpt(n int) Excerpt {
 	return Excerpt{Length: "XLEN", Command: "XRANGE", Args: []string{"-", "+", "COUNT", strconv.Itoa(n)}, Columns: []string{"ID", "Fields"}}
 }
 
-var _ groupedType = streamType{}
-
-// takenBy returns no keys for a read of pending entries.
-func (streamType) takenBy(c *Invocation) (a Awaited) {
+// takenFromStreams returns the streams whose new entries XREADGROUP takes. It returns no keys for any other command.
+func takenFromStreams(c *Invocation) (a Awaited) {
 	if c.Name != "xreadgroup" {
 		return a
 	}

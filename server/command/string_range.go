@@ -19,6 +19,11 @@ type rangeOp struct {
 	lengthOnly bool
 }
 
+// Traits has Searches, because the string may have pages.
+func (o *rangeOp) Traits() Traits {
+	return Traits{Searches: !o.lengthOnly, NeverSearches: o.lengthOnly}
+}
+
 // evalRanges may be called on a string whose pages are not loaded yet, to learn which of them it needs. Its reply does not count then.
 type evalRanges func(s *editor) resp.Value
 

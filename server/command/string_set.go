@@ -11,6 +11,9 @@ type plainSet struct {
 	value []byte
 }
 
+// Traits implements Op.
+func (*plainSet) Traits() Traits { return Traits{Overwrites: OverwritesStrings} }
+
 // Reads implements Op.
 func (o *plainSet) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.keys[:], Blind: true, Heads: true}
@@ -28,6 +31,11 @@ type expiringSet struct {
 	value    []byte
 	deadline deadline
 	command  string
+}
+
+// Traits implements Op.
+func (o *expiringSet) Traits() Traits {
+	return Traits{Overwrites: OverwritesStrings, Until: &o.deadline}
 }
 
 // Reads implements Op.
@@ -177,6 +185,9 @@ type mSet struct {
 	values  [][]byte // in step with keys
 	ifNoKey bool     // MSETNX: all or, when one of them exists, none
 }
+
+// Traits implements Op.
+func (*mSet) Traits() Traits { return Traits{Overwrites: OverwritesStrings} }
 
 func parseMSet(args [][]byte, db uint8) (Op, resp.Value)   { return newMSet(args, db, "mset") }
 func parseMSetNX(args [][]byte, db uint8) (Op, resp.Value) { return newMSet(args, db, "msetnx") }

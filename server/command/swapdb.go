@@ -84,7 +84,7 @@ func swapDatabases(s *Steps, a, b uint8) resp.Value {
 	for i := range whole {
 		whole[i].Key = i
 	}
-	return s.Call(&inline{object.ReadSet{Keys: keys.keys, Elements: whole}, swapPairs})
+	return s.Call(&inline{reads: object.ReadSet{Keys: keys.keys, Elements: whole}, eval: swapPairs})
 }
 
 // smallEnoughToSwap adds up the sizes in the key rows. It reads one after the other, to stop before it has loaded too much.

@@ -27,9 +27,6 @@ func (t *Tracked) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 	return t.Op.Eval(in, v, m)
 }
 
-// Events implements Eventful.
-func (t *Tracked) Events() []Event { return eventsOf(t.Op) }
-
 // scriptReads tracks the keys that the read-only commands of a script read.
 type scriptReads struct {
 	note    func(key object.KeyRef)

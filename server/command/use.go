@@ -70,8 +70,7 @@ func (f *Finished) existence() (found, missing bool) {
 		return hits > 0 && misses == 0, false
 	}
 	// Without a tally, the 0 of SISMEMBER looks like a miss.
-	o, ok := Inner(f.Op).(tallied)
-	return false, f.Hits != HitSeen || ok && o.lookups().noted
+	return false, f.Hits != HitSeen || notedBy(f.Op) != nil
 }
 
 // useList has the keys that the commands of a script have used, in the form in which a Report travels:

@@ -76,20 +76,7 @@ func TakenBy(c *Invocation, op Op) Awaited {
 	case "zpopmin", "zpopmax", "zmpop", "bzpopmin", "bzpopmax", "bzmpop":
 		return Awaited{Keys: op.Reads().Keys, Type: object.TypeSortedSet}
 	}
-	for _, t := range collectionTypes {
-		if grouped, ok := t.(groupedType); ok {
-			if a := grouped.takenBy(c); a.Keys != nil {
-				return a
-			}
-		}
-	}
-	return Awaited{}
-}
-
-// groupedType is a collectionType whose elements are shared among groups of readers.
-type groupedType interface {
-	// takenBy is TakenBy for the type's commands. It returns no keys for any other command.
-	takenBy(c *Invocation) Awaited
+	return takenFromStreams(c)
 }
 
 // FromOne returns the arguments of a waiting command that takes from one of its keys only.

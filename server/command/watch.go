@@ -77,6 +77,7 @@ func lastTrace(k *object.KeyState) object.HLC {
 // Watch is the operation of WATCH: it reads the versions of keys of one slot, for NewMulti to compare. The versions are its
 // reply, an array of three integers a key, so that it can run on another node.
 type Watch struct {
+	Defaults
 	union union
 	dated bool // see DateAbsence
 }

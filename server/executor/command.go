@@ -129,14 +129,12 @@ func (x *Executor) countLatency(t *Step) {
 // StartRead starts a read in one slot that the server itself needs, for example for SCAN. A level that is set in levels replaces the
 // connection's level. The caller limits the number of such reads, and then calls Settle.
 //
-// REQUIRES: only such reads are pending. The step has a Command, or the operation has AppendBody.
-func (x *Executor) StartRead(t *Step, op command.Op, levels consistency.Levels) {
+// REQUIRES: only such reads are pending. encoder appends the body of op, and is nil only if the step has a Command.
+func (x *Executor) StartRead(t *Step, op command.Op, encoder body, levels consistency.Levels) {
 	if len(x.calls) == 0 {
 		x.presentFor = 0 // the command may have run for long
 	}
-	if t.Command == nil {
-		t.body = op.(body)
-	}
+	t.body = encoder
 	slot := x.Locate(op.Reads().Keys).Slot
 	x.fill(t, op, slot, levels.Or(x.Levels.forOp(x.Topology, op, slot).For(false)))
 	x.submit(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/stats"
@@ -31,7 +32,7 @@ func (*fakeNode) Remote(object.Slot, quorum.Choice) bool { return false }
 func (*fakeNode) Present() object.HLC                    { return 1 }
 func (*fakeNode) Time() timing.Time                      { return 1 }
 
-type okOp struct{}
+type okOp struct{ command.Defaults }
 
 func (okOp) Reads() object.ReadSet                                         { return object.ReadSet{} }
 func (okOp) Eval(*object.Input, *object.View, *object.Mutation) resp.Value { return resp.OK() }

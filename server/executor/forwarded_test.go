@@ -11,7 +11,7 @@ import (
 )
 
 // panickingOp panics when it is evaluated.
-type panickingOp struct{}
+type panickingOp struct{ command.Defaults }
 
 func (panickingOp) Reads() object.ReadSet { return object.ReadSet{} }
 

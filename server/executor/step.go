@@ -111,10 +111,10 @@ func (t *Step) Elements(l *command.Long) *cluster.Elements {
 }
 
 func longOf(op command.Op) *command.Long {
-	if reader, ok := command.Inner(op).(command.LongReader); ok {
-		return reader.LongReply()
+	if op == nil {
+		return nil
 	}
-	return nil
+	return command.Inner(op).LongReply()
 }
 
 // Override discards the result of a settled step, and sets another reply.

@@ -297,7 +297,8 @@ func (x *Executor) confirm(want, timeoutMs int64, all bool) (fewest int) {
 		reads[i] = new(Step)
 		reads[i].call.Deadline, reads[i].call.FixedDeadline = deadline, true
 		level := quorum.Choice{Level: quorum.Level(need)}
-		x.StartRead(reads[i], command.NewWatch(w.keys), consistency.Levels{Read: level, Write: level})
+		watch := command.NewWatch(w.keys)
+		x.StartRead(reads[i], watch, watch, consistency.Levels{Read: level, Write: level})
 	}
 	x.Settle()
 	fewest = math.MaxInt

@@ -87,14 +87,10 @@ func (n *Notifier) Noted() command.EventClass {
 // EventsOf returns the published events of an operation's latest evaluation. n may be nil.
 func (n *Notifier) EventsOf(op command.Op) []command.Event {
 	classes := n.Classes()
-	if classes == 0 {
+	if classes == 0 || op == nil {
 		return nil
 	}
-	o, ok := op.(command.Eventful)
-	if !ok {
-		return nil
-	}
-	events, unwanted := o.Events(), func(e command.Event) bool { return e.Class&classes == 0 }
+	events, unwanted := op.Events(), func(e command.Event) bool { return e.Class&classes == 0 }
 	if slices.ContainsFunc(events, unwanted) {
 		return slices.DeleteFunc(slices.Clone(events), unwanted)
 	}

@@ -14,6 +14,7 @@ import (
 
 // action is one command of an operation, ready to run. It wraps the real command, and records its evaluations for the checks.
 type action struct {
+	product.Defaults
 	op      *op
 	index   int     // in the record
 	cmd     command // a copy, because the record's verb changes if a script skips the command

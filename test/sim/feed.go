@@ -113,7 +113,7 @@ func (n *node) startFeed() {
 	d.start()
 }
 
-// Events implements product.Eventful. A command that changes its key has one event, whose name tells the evaluation.
+// Events implements product.Op. A command that changes its key has one event, whose name tells the evaluation.
 func (a *action) Events() []product.Event {
 	res := &a.op.results[a.index]
 	if a.op.w.feed == nil || !res.applied {
@@ -123,10 +123,10 @@ func (a *action) Events() []product.Event {
 	return []product.Event{{Class: a.op.w.plan.feed.classOf(a.op.rec), Name: c.name(), Key: a.speller.key.ref()}}
 }
 
-// Events implements product.Eventful.
+// Events implements product.Op.
 func (s severalKeys) Events() (all []product.Event) {
-	for _, part := range s {
-		all = append(all, part.(product.Eventful).Events()...)
+	for _, part := range s.parts {
+		all = append(all, part.Events()...)
 	}
 	return all
 }

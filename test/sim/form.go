@@ -41,7 +41,7 @@ func (r *record) form() form {
 func (o *op) build() product.Op {
 	switch o.rec.form() {
 	case formFlush:
-		return flushOp{o}
+		return flushOp{op: o}
 	case formScript:
 		return product.NewProgram(o.declaredKeys(), o.runScript)
 	case formMulti:
@@ -51,7 +51,7 @@ func (o *op) build() product.Op {
 	case formShared:
 		return product.NewPipeline(o.parts())
 	case formKeys:
-		return severalKeys(o.parts())
+		return severalKeys{parts: o.parts()}
 	}
 	return o.action(0)
 }
@@ -75,12 +75,15 @@ func (a *action) part() product.Op {
 func execOptions() product.Options { return product.Options{Admission: product.AdmitWhole} }
 
 // severalKeys runs a command on each of some keys, all with the same stamp.
-type severalKeys []product.Op
+type severalKeys struct {
+	product.Defaults
+	parts []product.Op
+}
 
 // Reads implements product.Op.
 func (s severalKeys) Reads() object.ReadSet {
 	rs := object.ReadSet{Blind: true, Heads: true}
-	for i, part := range s {
+	for i, part := range s.parts {
 		own := part.Reads()
 		rs.Keys = append(rs.Keys, own.Keys...)
 		rs.Blind, rs.Heads = rs.Blind && own.Blind, rs.Heads && own.Heads
@@ -95,10 +98,10 @@ func (s severalKeys) Reads() object.ReadSet {
 
 // Eval implements product.Op.
 func (s severalKeys) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	replies := make([]resp.Value, len(s))
-	for i := 0; i < len(s) && !m.WantsMore(); i++ {
+	replies := make([]resp.Value, len(s.parts))
+	for i := 0; i < len(s.parts) && !m.WantsMore(); i++ {
 		from := len(m.Changes)
-		replies[i] = s[i].Eval(in, &object.View{Keys: v.Keys[i : i+1]}, m)
+		replies[i] = s.parts[i].Eval(in, &object.View{Keys: v.Keys[i : i+1]}, m)
 		for j := from; j < len(m.Changes); j++ {
 			m.Changes[j].Key = i
 		}
@@ -107,7 +110,10 @@ func (s severalKeys) Eval(in *object.Input, v *object.View, m *object.Mutation) 
 }
 
 // flushOp flushes database 0 in one partition.
-type flushOp struct{ op *op }
+type flushOp struct {
+	product.Defaults
+	op *op
+}
 
 // Reads implements product.Op.
 func (flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: object.DBSetOf(0)} }
@@ -237,7 +243,7 @@ func (s speller) value(c *command) []byte {
 
 // parse makes the product's operation of the result of spell. It returns nil for no commands.
 func parse(table product.Table, calls []product.Invocation) product.Op {
-	var all together
+	var all []product.Op
 	for _, call := range calls {
 		op, refusal := table[call.Name].Parse(call.Args, call.DB)
 		if op == nil {
@@ -251,15 +257,18 @@ func parse(table product.Table, calls []product.Invocation) product.Op {
 	case 1:
 		return all[0]
 	}
-	return all
+	return together{ops: all}
 }
 
 // together runs several reads of one key on the same view, so that a check can compare their replies.
-type together []product.Op
+type together struct {
+	product.Defaults
+	ops []product.Op
+}
 
 // Reads implements product.Op.
 func (t together) Reads() (rs object.ReadSet) {
-	for _, op := range t {
+	for _, op := range t.ops {
 		own := op.Reads()
 		rs.Keys, rs.Elements = own.Keys, append(rs.Elements, own.Elements...)
 	}
@@ -268,8 +277,8 @@ func (t together) Reads() (rs object.ReadSet) {
 
 // Eval implements product.Op.
 func (t together) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	replies := make([]resp.Value, len(t))
-	for i, op := range t {
+	replies := make([]resp.Value, len(t.ops))
+	for i, op := range t.ops {
 		replies[i] = op.Eval(in, v, m)
 	}
 	return resp.Array(replies...)

@@ -275,6 +275,7 @@ func TestScriptsExplore(t *testing.T) {
 
 // takeFirst removes the first fields of a hash, as a pop does. It asks for as many as it needs, and for more if it does not see enough.
 type takeFirst struct {
+	command.Defaults
 	key  object.KeyRef
 	n    int
 	asks int
