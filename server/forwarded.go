@@ -41,7 +41,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (re
 	}
 	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Noted, o.Full, o.Layout
 	limits.LiveMaxString, limits.Encodings, limits.IdleTimes, limits.FeedDB = o.LiveMaxString, o.Encodings, o.IdleTimes, o.FeedDB
-	table := command.New(limits)
+	table := command.NewTable(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})
 	}

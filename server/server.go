@@ -105,9 +105,9 @@ func New(o Options) (*Server, error) {
 	limits.LiveMaxString = func() int64 { return s.live.Load().MaxBulk }
 	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }
 	limits.Counts = newCountCache().get
-	onKeys := [2]command.Table{plainMode: command.New(limits)}
+	onKeys := [2]command.Table{plainMode: command.NewTable(limits)}
 	limits.OneDatabase = true
-	onKeys[clusterMode] = command.New(limits)
+	onKeys[clusterMode] = command.NewTable(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})
 	}

@@ -102,7 +102,7 @@ func TestEveryCommandEvaluatedAgain(t *testing.T) {
 	large, other, empty := filled(t, ms, 1, 600), filled(t, ms-50, 20, 550), newPartition(t, ms)
 	s, limits := newStore(t), command.DefaultLimits()
 	limits.Events = func() command.EventClass { return ^command.EventClass(0) }
-	s.table = command.New(limits)
+	s.table = command.NewTable(limits)
 	alone := func(p *partition, how showing) func(command.Op) { return func(op command.Op) { p.attempt(op, how) } }
 	histories := []struct {
 		name    string

@@ -109,10 +109,9 @@ func batches(op Op, reads *object.ReadSet) bool {
 		return op == inner && inner.reach != ReachMore && inner.reach != ReachAny && inner.refused == "" && !slices.ContainsFunc(inner.parts, OverLimit)
 	case *Multi:
 		return op == inner && !inner.refused
-	case *Repeat, *Renewal: // they judge by the stamps of the stored rows
-		return false
+	default:
+		return !inner.Traits().ReadsStamps
 	}
-	return true
 }
 
 // Len returns how many of the first members are still in the batch. An evaluation that takes long, or writes much, leaves the later members out. 0 means that

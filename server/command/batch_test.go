@@ -150,7 +150,7 @@ func TestBatchIsItsMembers(t *testing.T) {
 	limits := command.DefaultLimits()
 	// A blind write that runs alone cannot know that its key is new.
 	limits.Events, limits.Full = func() command.EventClass { return ^command.EventNew }, func() bool { return full }
-	table := command.New(limits)
+	table := command.NewTable(limits)
 	for seed := range testseed.Sample(100) {
 		seeds++
 		play := func(together bool) (log []string) {

@@ -21,7 +21,7 @@ const (
 )
 
 // parseBitOffset reads an offset that counts in units of some bits, and returns it in bits. As in Redis, the product wraps around.
-func (l Limits) parseBitOffset(arg []byte, unit int) (int, bool) {
+func (l settings) parseBitOffset(arg []byte, unit int) (int, bool) {
 	n, ok := resp.ParseInt(arg)
 	n *= int64(unit)
 	return int(n), ok && n >= 0 && n/8 < l.maxBitmap()
@@ -29,7 +29,7 @@ func (l Limits) parseBitOffset(arg []byte, unit int) (int, bool) {
 
 // maxBitmap returns the greatest length of a bitmap in bytes. Rondo's default of proto-max-bulk-len is below Redis's, because an argument
 // is held in memory. A bitmap is stored as pages, so it gets Redis's limit unless the operator has lowered the setting.
-func (l Limits) maxBitmap() int64 {
+func (l settings) maxBitmap() int64 {
 	const defaultMaxString = 64 << 20
 	limit := l.maxString()
 	if limit < defaultMaxString {
@@ -39,7 +39,7 @@ func (l Limits) maxBitmap() int64 {
 }
 
 // parseGetBit parses GETBIT: https://redis.io/commands/getbit
-func (l Limits) parseGetBit(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseGetBit(args [][]byte, db uint8) (Op, resp.Value) {
 	at, ok := l.parseBitOffset(args[2], 1)
 	if !ok {
 		return nil, errBitOffset.Value()
@@ -48,7 +48,7 @@ func (l Limits) parseGetBit(args [][]byte, db uint8) (Op, resp.Value) {
 }
 
 // parseSetBit parses SETBIT: https://redis.io/commands/setbit. It writes nothing if the string has the bit already.
-func (l Limits) parseSetBit(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseSetBit(args [][]byte, db uint8) (Op, resp.Value) {
 	at, ok := l.parseBitOffset(args[2], 1)
 	if !ok {
 		return nil, errBitOffset.Value()
@@ -274,7 +274,7 @@ type bitField struct {
 
 // bitFields parses BITFIELD and BITFIELD_RO: https://redis.io/commands/bitfield. As in Redis, the string grows to hold every field that is
 // to be written, even if the write then fails.
-func (l Limits) bitFields(readOnly bool) Parser {
+func (l settings) bitFields(readOnly bool) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		fields, err := l.parseBitFields(args[2:])
 		if err != "" {
@@ -302,7 +302,7 @@ func (l Limits) bitFields(readOnly bool) Parser {
 	}
 }
 
-func (l Limits) parseBitFields(args [][]byte) (fields []bitField, err resp.Error) {
+func (l settings) parseBitFields(args [][]byte) (fields []bitField, err resp.Error) {
 	overflow := overflowWrap
 	for len(args) > 0 {
 		f, used := bitField{overflow: overflow}, 4
@@ -343,7 +343,7 @@ func parseOverflow(arg []byte) (overflowRule, resp.Error) {
 }
 
 // parse reads a type such as i8, an offset such as 16 or #2, and the operand if there is one.
-func (f *bitField) parse(l Limits, args [][]byte) resp.Error {
+func (f *bitField) parse(l settings, args [][]byte) resp.Error {
 	name, _, _ := bytes.Cut(args[0], []byte{0})
 	if len(name) == 0 || name[0] != 'i' && name[0] != 'u' {
 		return errFieldType

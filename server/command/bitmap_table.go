@@ -1,6 +1,6 @@
 package command
 
-func bitmapCommands(l Limits) []Command {
+func bitmapCommands(l settings) []Command {
 	return []Command{
 		{Name: "getbit", Parse: l.parseGetBit, Hits: HitSeen},
 		{Name: "bitcount", Parse: parseBitCount, Hits: HitSeen},

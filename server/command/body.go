@@ -134,11 +134,19 @@ func appendBytes[T string | []byte](dst []byte, b T) []byte {
 // ErrBody says that the bytes are no operation; wrapped with what is wrong. Other nodes know it by its text, which must not change.
 var ErrBody = errors.New("command: a passed operation cannot be read")
 
-// ParseBody makes the operation of a body with the table that New makes for a server that is no cluster. All its
+// Decoder makes operations of bodies.
+type Decoder struct {
+	// Table is that of a server that is no cluster.
+	Table Table
+	// Other reads the kinds of body that belong to data types. It fails r for an unknown kind.
+	Other func(r *bodyReader, kind byte) Op
+}
+
+// ParseBody makes the operation of a body. All its
 // keys are of slot, by this node's layout. The operation shares the body's bytes, which must never change after; what it takes in memory follows the
 // bytes that are there. Errors wrap ErrBody.
-func ParseBody(table Table, layout Layout, slot object.Slot, body []byte) (Op, error) {
-	op, err := parseBody(table, body)
+func (d Decoder) ParseBody(layout Layout, slot object.Slot, body []byte) (Op, error) {
+	op, err := d.parse(body)
 	if err != nil {
 		return nil, err
 	}
@@ -158,16 +166,16 @@ func ParseBody(table Table, layout Layout, slot object.Slot, body []byte) (Op, e
 }
 
 // ParseSpanning is ParseBody for an operation that runs as a transaction over several slots.
-func ParseSpanning(table Table, body []byte) (Op, error) {
-	op, err := parseBody(table, body)
+func (d Decoder) ParseSpanning(body []byte) (Op, error) {
+	op, err := d.parse(body)
 	if p := programOf(op); p != nil {
 		p.Span(0)
 	}
 	return op, err
 }
 
-func parseBody(table Table, body []byte) (Op, error) {
-	r := bodyReader{Reader: codec.NewReader(body, errMalformed), table: table}
+func (d Decoder) parse(body []byte) (Op, error) {
+	r := bodyReader{Reader: codec.NewReader(body, errMalformed), decoder: d}
 	op := r.operation()
 	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBody, err)
@@ -178,7 +186,7 @@ func parseBody(table Table, body []byte) (Op, error) {
 // bodyReader reads a body. After an error, the operations that its methods return may be nil or incomplete.
 type bodyReader struct {
 	codec.Reader
-	table Table
+	decoder Decoder
 }
 
 var (
@@ -219,14 +227,8 @@ func (r *bodyReader) kind(kind byte) Op {
 		return r.multi()
 	case bodyPipeline:
 		return r.pipeline()
-	case bodyRenewal:
-		return r.renewal()
 	case bodyExport:
 		return r.export()
-	case bodyFeed:
-		return r.feedAppend(FeedOptions{})
-	case bodyFeedOptions:
-		return r.feedAppend(FeedOptions{MaxBytes: r.Uint64(), ResetAfter: r.Uint64()})
 	case bodyWatch:
 		return NewWatch(r.keys())
 	case bodyDatedWatch:
@@ -234,8 +236,10 @@ func (r *bodyReader) kind(kind byte) Op {
 		w.DateAbsence()
 		return w
 	}
-	r.Fail(fmt.Errorf("kind %d", kind))
-	return nil
+	escaping := *r // so that the usual kinds keep their reader on the stack
+	op := r.decoder.Other(&escaping, kind)
+	*r = escaping
+	return op
 }
 
 func (r *bodyReader) db() uint8 {
@@ -269,7 +273,7 @@ func (r *bodyReader) invocation() (db uint8, args [][]byte) {
 
 func (r *bodyReader) parse(db uint8, args [][]byte) Op {
 	name := args[0]
-	switch c := r.table[string(name)]; {
+	switch c := r.decoder.Table[string(name)]; {
 	case r.Err() != nil:
 	case c == nil:
 		r.Fail(fmt.Errorf("no command %.32q on keys", name))

@@ -10,29 +10,6 @@ import (
 
 // A command on a collection reads as little of it as it needs: the elements that its arguments name, their number, or all.
 
-// mismatch returns WRONGTYPE for a key that shows another type. A missing key is an empty collection. With TypeNone any type is right.
-func mismatch(k *object.KeyState, want object.Type) resp.Error {
-	if t := k.Type(); t != want && t != object.TypeNone && want != object.TypeNone {
-		return resp.ErrWrongType
-	}
-	return ""
-}
-
-// dropOthers removes what else lives under a key that two sides of a split made two types: a string, or elements of a type that does not
-// show. A command that writes elements calls it, else the other would show again once the last element of this type is gone.
-func dropOthers(m *object.Mutation, key int, k *object.KeyState) {
-	if !k.Mixed() {
-		return
-	}
-	m.DropValue(key)
-	shown := k.Type()
-	for i := range k.Elements {
-		if e := &k.Elements[i]; object.TypeOfKind(e.Sub[0]) != shown && k.Shows(&e.Row) {
-			m.DropElement(key, e.Sub)
-		}
-	}
-}
-
 // storeResult makes key a collection of n elements, or nothing when there are none, and answers with their number.
 func storeResult(m *object.Mutation, key int, k *object.KeyState, n int, element func(i int) (sub, value []byte)) resp.Value {
 	switch {
@@ -226,9 +203,6 @@ func removeElements(o *namedElements, _ *object.Input, k *object.KeyState, m *ob
 	return resp.Int(gone)
 }
 
-// liveRef asks for all live elements of a key. The operation may change only these elements, unless it clears the key first.
-func liveRef(key int) object.ElementRef { return object.ElementRef{Key: key, Long: true, InView: true} }
-
 // wholeKey is an operation on one key that sees all its elements, or knows their number.
 type wholeKey struct {
 	keyOp
@@ -257,14 +231,60 @@ func counting(t object.Type) Parser {
 	}
 }
 
-// element is a field of a hash with its value, or a member of a set.
-type element struct{ name, value []byte }
+// longKey is an operation on one key that sees all its elements, but can do without where they are many.
+type longKey struct {
+	wholeKey
+	evalLong evalLong
+	long     *Long
+}
 
-// liveElements returns all elements that a collection shows, sorted by name. REQUIRES: all are in the view.
-func liveElements(k *object.KeyState, t object.Type) []element {
-	all := make([]element, 0, len(k.Elements))
-	for name, value := range k.Live(elementKind(t)) {
-		all = append(all, element{name, value})
+// evalLong evaluates an operation on a key that is Long, or completes the description of its reply and returns none.
+type evalLong func(in *object.Input, k *object.KeyState, long *Long) resp.Value
+
+func onLongKey(t object.Type, name []byte, db uint8, eval evalKey, many evalLong) *longKey {
+	o := &longKey{wholeKey: *onWholeKey(t, name, db, eval), evalLong: many}
+	o.elements[0].Long = true
+	return o
+}
+
+// Eval implements Op.
+func (o *longKey) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	o.long = nil
+	k := &v.Keys[0]
+	if !k.Long {
+		return o.wholeKey.Eval(in, v, m)
 	}
-	return all
+	if err := o.look(k); err != "" {
+		return err.Value()
+	}
+	s, at := k.Counted(elementKind(k.Type()))
+	long := &Long{Key: o.keys[0], Kind: s.Kind, Clear: s.Floor, At: at, Count: int(s.Count), Bytes: int(max(s.Bytes, 0))}
+	reply := o.evalLong(in, k, long)
+	if long.Sorted != nil {
+		m.Fits(long.Bytes + long.Count*changeCost)
+	}
+	if reply.Kind == resp.KindNone {
+		o.long = long
+	}
+	return reply
+}
+
+// LongReply implements Op.
+func (o *longKey) LongReply() *Long { return o.long }
+
+// showing parses HGETALL, HKEYS, HVALS and SMEMBERS.
+func showing(t object.Type, show Show) Parser {
+	eval := evalMembers
+	if t == object.TypeHash {
+		eval = func(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
+			return resp.Value{Kind: show.As, Elems: fieldReplies(k, show.Names, show.Values)}
+		}
+	}
+	many := func(_ *object.Input, _ *object.KeyState, long *Long) resp.Value {
+		long.Show = show
+		return resp.None()
+	}
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		return onLongKey(t, args[1], db, eval, many), resp.Value{}
+	}
 }

@@ -31,6 +31,8 @@ type Traits struct {
 	SharesRows bool
 	// Compound makes the function Compound true, although the operation has one key.
 	Compound bool
+	// ReadsStamps says that it judges by the stamps of the stored rows, so it joins no Batch.
+	ReadsStamps bool
 	// Searches and NeverSearches decide the function Searches, whatever the read set is.
 	Searches, NeverSearches bool
 	// Overwrites names the fields that the operation replaces, and Until is the expiry that it sets, or nil: see Repeat.

@@ -129,12 +129,12 @@ func choose(seed uint64, all []element, count int64) []element {
 	if count < 0 {
 		drawn := make([]element, -count)
 		for i := range drawn {
-			drawn[i] = all[below(len(all), draw(seed, i))]
+			drawn[i] = all[below(len(all), object.Draw(seed, i))]
 		}
 		return drawn
 	}
 	for i := range int(count) {
-		j := i + below(len(all)-i, draw(seed, i))
+		j := i + below(len(all)-i, object.Draw(seed, i))
 		all[i], all[j] = all[j], all[i]
 	}
 	return all[:count]

@@ -34,7 +34,7 @@ const (
 	scanMaxCalls = 64
 )
 
-func (l Limits) scanning(t object.Type) Parser {
+func scanning(l Limits, t object.Type) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		s := &elementScan{count: scanCount}
 		s.limit, _ = l.packLimit(t)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/resp"
 )
 
 // Encodings are the limits up to which Redis keeps a collection in one piece. They decide the reply of OBJECT ENCODING, and whether a scan
@@ -58,31 +57,4 @@ func (p PackLimit) packs(all []element) bool {
 // mayPack reports whether a collection that is too long to be loaded by default is within a raised limit.
 func (p PackLimit) mayPack(k *object.KeyState) bool {
 	return p.Entries > packedMax && k.Alive() <= p.Entries
-}
-
-// limitedEncoding is OBJECT ENCODING under the present limits.
-type limitedEncoding struct {
-	*longKey
-	limits Limits
-}
-
-func (l Limits) parseEncoding(args [][]byte, db uint8) (Op, resp.Value) {
-	op, reply := parseEncoding(args, db)
-	return &limitedEncoding{op.(*longKey), l}, reply
-}
-
-// Eval implements Op.
-func (o *limitedEncoding) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	switch limit, limited := o.limits.packLimit(k.Type()); {
-	case !limited:
-	case k.Long && !o.elements[0].InView && limit.mayPack(k):
-		o.elements[0] = liveRef(0)
-		m.ReadMore()
-		return resp.Value{}
-	case !k.Long && !limit.packs(liveElements(k, k.Type())):
-		o.lookUp(k)
-		return evalLongEncoding(in, k, nil)
-	}
-	return o.longKey.Eval(in, v, m)
 }

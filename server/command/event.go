@@ -324,29 +324,6 @@ func notifyAs(name string) notifier {
 	return func(o *noting, ts []touch) { o.changed(name, ts) }
 }
 
-// notifyPairs is the notifier of MSET and its variants. A key that is named twice has its events twice.
-func notifyPairs(o *noting, ts []touch) {
-	var keys *keyList
-	switch op := o.Op.(type) {
-	case *mSet:
-		keys = &op.keyList
-	case *mSetEx:
-		keys = &op.keyList
-	}
-	for i := range keys.named() {
-		t := &ts[keys.at(i)]
-		if t.deleted {
-			o.add(EventGeneric, "del", t)
-			continue
-		}
-		if o.appear(t); t.expires { // unlike SET
-			o.add(EventGeneric, "expire", t)
-		}
-		o.add(EventString, "set", t)
-		t.before = true
-	}
-}
-
 // Events implements Op: those of all operations, in their order.
 func (t *Multi) Events() []Event {
 	var all []Event

@@ -12,7 +12,7 @@ import (
 func (s *store) eventsOf(line string, classes command.EventClass) string {
 	limits := command.DefaultLimits()
 	limits.Events = func() command.EventClass { return classes }
-	s.table = command.New(limits)
+	s.table = command.NewTable(limits)
 	op, _ := s.parse(byteArgs(words(line)))
 	s.run(op)
 	var told []string
@@ -59,7 +59,7 @@ func TestHitsWithEvents(t *testing.T) {
 	s.do("SADD", "s", "m")
 	limits := command.DefaultLimits()
 	limits.Events = func() command.EventClass { return command.EventSet | command.EventMiss }
-	s.table = command.New(limits)
+	s.table = command.NewTable(limits)
 	for _, line := range []string{"SUNION s no s", "SUNIONSTORE to s no s", "MGET s no s"} {
 		args := byteArgs(words(line))
 		op, _ := s.parse(args)

@@ -2,7 +2,6 @@ package command
 
 import (
 	"math"
-	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -45,7 +44,7 @@ type expire struct {
 // Traits implements Op.
 func (o *expire) Traits() Traits { return Traits{Overwrites: OverwritesExpiry, Until: &o.until} }
 
-func expiring(command string, form deadlineForm) Parser {
+func expiring(name string, form deadlineForm) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		options, err := parseExpireOptions(args[3:])
 		if err != "" {
@@ -57,11 +56,11 @@ func expiring(command string, form deadlineForm) Parser {
 		}
 		if form.seconds() {
 			if n > math.MaxInt64/1000 || n < math.MinInt64/1000 {
-				return nil, resp.InvalidExpire(command).Value()
+				return nil, resp.InvalidExpire(name).Value()
 			}
 			n *= 1000
 		}
-		return &expire{oneKey: onKey(args[1], db), command: command, until: deadline{form, n}, options: options}, resp.Value{}
+		return &expire{oneKey: onKey(args[1], db), command: name, until: deadline{form: form, n: n}, options: options}, resp.Value{}
 	}
 }
 
@@ -176,47 +175,4 @@ func notifyExpiry(o *noting, ts []touch) {
 	default:
 		o.add(EventGeneric, "persist", t)
 	}
-}
-
-// Expiries estimates from its arguments how many keys or fields a command gives an expiry. It may overcount. Without arguments, it returns 1 if
-// the command can set an expiry.
-func (c *Invocation) Expiries() int {
-	count, options := 1, 0 // the index from which an option such as EX must appear; 0: the command needs none
-	switch c.Name {
-	case "setex", "psetex", "expire", "pexpire", "expireat", "pexpireat", "copy", "restore", "restore-asking":
-	case "set":
-		options = 3
-	case "getex", "increx":
-		options = 2
-	case "msetex":
-		count, options = (len(c.Args)-4)/2, 4
-	case "hexpire", "hpexpire", "hexpireat", "hpexpireat":
-		count = len(c.Args) - 5
-	case "hgetex":
-		count, options = len(c.Args)-6, 2
-	case "hsetex":
-		count, options = (len(c.Args)-6)/2, 2
-	default:
-		return 0
-	}
-	setsExpiry := func(arg []byte) bool { return deadlineWord(arg) != noDeadline }
-	if options > 0 && options <= len(c.Args) && !slices.ContainsFunc(c.Args[options:], setsExpiry) {
-		return 0
-	}
-	return max(count, 1)
-}
-
-// ScriptExpiries is Invocation.Expiries for the commands that the scripts of a finished operation have run. Only their names are known.
-func ScriptExpiries(op Op) (count int) {
-	p := programOf(op)
-	if p == nil {
-		return 0
-	}
-	for _, r := range p.reports() {
-		for _, calls := range r.Commands {
-			c := Invocation{Name: calls.Name}
-			count += int(calls.Calls) * c.Expiries()
-		}
-	}
-	return count
 }

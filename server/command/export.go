@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/codec"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/resp/rdb"
 )
 
 // Export reads a key for an RDB file: a string, or some runs of the elements of a collection. No client can send it. Its reply is a bulk
@@ -198,14 +197,6 @@ func (s Section) through(later Section) Section {
 
 // ErrPartial says that WriteCollection has written nothing, because the rows belong to different versions of a value.
 var ErrPartial = jsonrows.ErrPartial
-
-// WriteCollection writes a key to an RDB file. parts has the rows of each type byte of t, which were read from the last type byte to the first.
-func WriteCollection(w *rdb.FileWriter, k rdb.Key, t object.Type, parts []Section) error {
-	return typeOf(t).payload().write(w, k, parts)
-}
-
-// ExportsAtOnce reports whether one operation should read all rows of a key, because rows of different moments may not fit together.
-func ExportsAtOnce(t object.Type) bool { return typeOf(t).payload().atOnce }
 
 // Kinds returns the range of the type bytes of the rows that hold a collection.
 func Kinds(t object.Type) (first, end byte) {

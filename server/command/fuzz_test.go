@@ -25,7 +25,7 @@ func FuzzParse(f *testing.F) {
 		args := bytes.Split([]byte(name), []byte("|"))
 		args = append(args, bytes.Split(rest, []byte("\n"))...)
 		s := newStore(t)
-		s.table = command.New(command.Limits{MaxString: 1 << 16})
+		s.table = command.NewTable(command.Limits{MaxString: 1 << 16})
 		s.do("MSET", "a", "1", "b", "text")
 		s.do("HSET", "c", "f", "1", "g", "text")
 		s.do("SADD", "d", "f", "1")
@@ -41,7 +41,7 @@ func FuzzParse(f *testing.F) {
 
 func parserNames() []string {
 	var names []string
-	for name := range command.New(command.DefaultLimits()) {
+	for name := range command.NewTable(command.DefaultLimits()) {
 		names = append(names, name)
 	}
 	slices.Sort(names)

@@ -21,10 +21,10 @@ func onPairs(key []byte, db uint8, pairs [][]byte, eval evalElements) *namedElem
 }
 
 // hashSetting parses HSET, HMSET and HSETNX.
-func hashSetting(command string, eval evalElements) Parser {
+func hashSetting(name string, eval evalElements) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		if len(args)%2 != 0 {
-			return nil, resp.WrongArity(command).Value()
+			return nil, resp.WrongArity(name).Value()
 		}
 		return onPairs(args[1], db, args[2:], eval), resp.Value{}
 	}

@@ -21,7 +21,7 @@ const (
 )
 
 // expiringFields parses the HEXPIRE family: https://redis.io/commands/hexpire
-func expiringFields(command string, form deadlineForm) Parser {
+func expiringFields(name string, form deadlineForm) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		when, bad := parseFieldTime(form, args[2])
 		options := fieldOptions{bad: bad}
@@ -29,7 +29,7 @@ func expiringFields(command string, form deadlineForm) Parser {
 			options = expireSyntax.parse(args[3:])
 			options.when = when
 		}
-		return options.on(command, args[1], db, evalHExpire)
+		return options.on(name, args[1], db, evalHExpire)
 	}
 }
 
@@ -126,7 +126,7 @@ func parseFieldTime(form deadlineForm, arg []byte) (deadline, resp.Error) {
 	case form.seconds():
 		n *= 1000
 	}
-	return deadline{form, n}, ""
+	return deadline{form: form, n: n}, ""
 }
 
 // fieldOptions are the arguments of a command that names fields behind the word FIELDS, in any order.
@@ -286,11 +286,11 @@ type evalFields func(c fieldCall, k *object.KeyState, m *object.Mutation) resp.V
 
 // on returns the operation of a command with these options. As in Redis, WRONGTYPE comes before the errors in the arguments, except for
 // HSETEX.
-func (o fieldOptions) on(command string, key []byte, db uint8, eval evalFields) (Op, resp.Value) {
+func (o fieldOptions) on(name string, key []byte, db uint8, eval evalFields) (Op, resp.Value) {
 	checked := func(op *namedElements, in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 		at, ok := o.when.at(in.Now())
 		if !ok || at > maxFieldExpiry {
-			return resp.InvalidExpire(command).Value()
+			return resp.InvalidExpire(name).Value()
 		}
 		if err := cmp.Or(o.bad, mismatch(k, object.TypeHash)); err != "" {
 			return err.Value()
@@ -300,7 +300,7 @@ func (o fieldOptions) on(command string, key []byte, db uint8, eval evalFields) 
 	if o.bad != "" {
 		o.names = nil
 	}
-	if command != "hsetex" {
+	if name != "hsetex" {
 		return onElements(object.TypeHash, key, db, o.names, checked), resp.Value{}
 	}
 	op := onPairs(key, db, o.names, checked)

@@ -21,7 +21,7 @@ func (hashType) commands(l Limits) []Command {
 		{Name: "hkeys", Parse: showing(hash, Show{As: resp.KindArray, Names: true}), Hits: HitSeen},
 		{Name: "hvals", Parse: showing(hash, Show{As: resp.KindArray, Values: true}), Hits: HitSeen},
 		{Name: "hrandfield", Parse: parseRandomField, Hits: HitSeen},
-		{Name: "hscan", Parse: l.scanning(hash), Hits: HitSeen},
+		{Name: "hscan", Parse: scanning(l, hash), Hits: HitSeen},
 
 		{Name: "hset", Parse: hashSetting("hset", writeElements)},
 		{Name: "hmset", Parse: hashSetting("hmset", evalHMSet), notify: notifyAs("hset")},

@@ -111,9 +111,6 @@ func notifyPFAdd(o *noting, ts []touch) {
 	}
 }
 
-// CountCache returns the result of count(value). It may remember a successful result, but must not keep value.
-type CountCache func(value []byte, count func([]byte) (n int64, ok bool)) (n int64, ok bool)
-
 // countSketch returns the count of a HyperLogLog; false if it is damaged.
 func countSketch(value []byte) (int64, bool) {
 	var s hll.Sketch
@@ -125,11 +122,11 @@ func countSketch(value []byte) (int64, bool) {
 
 // evalPFCount is PFCOUNT: https://redis.io/commands/pfcount. Like Redis it trusts the count in the header of a single key. Unlike Redis
 // it stores no count, since that would make every read a replicated write.
-func (cache CountCache) evalPFCount(o *keysOp, v *object.View, _ *object.Mutation) resp.Value {
+func (l settings) evalPFCount(o *keysOp, v *object.View, _ *object.Mutation) resp.Value {
 	if values, _ := sketchesOf(&v.Keys[0]); o.named() == 1 && len(values) == 1 {
 		n, ok := values[0].Cached()
-		if !ok && cache != nil {
-			n, ok = cache(values[0].Bytes(), countSketch)
+		if !ok && l.Counts != nil {
+			n, ok = l.Counts(values[0].Bytes(), countSketch)
 		}
 		if ok {
 			o.lookUp(&v.Keys[0])

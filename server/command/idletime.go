@@ -5,11 +5,8 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// IdleTimes returns for how many ms a key has not been used at this node; false if that is not known. rowKey is the engine key of its row.
-type IdleTimes func(rowKey []byte, now object.HLC) (ms int64, known bool)
-
 // parseIdleTime parses OBJECT IDLETIME: https://redis.io/commands/object-idletime
-func (l Limits) parseIdleTime(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseIdleTime(args [][]byte, db uint8) (Op, resp.Value) {
 	key := object.KeyRef{DB: db, Name: args[2]}
 	return frequency{newKeyOp(object.TypeNone, key.Name, db, func(in *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
 		if !k.Exists() {

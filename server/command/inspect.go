@@ -97,3 +97,30 @@ func parseMemoryUsage(args [][]byte, db uint8) (Op, resp.Value) {
 		return resp.Int(k.Row.Size(k.Database).Total(keyLen))
 	}), resp.Value{}
 }
+
+// limitedEncoding is OBJECT ENCODING under the present limits.
+type limitedEncoding struct {
+	*longKey
+	limits Limits
+}
+
+func (l settings) parseEncoding(args [][]byte, db uint8) (Op, resp.Value) {
+	op, reply := parseEncoding(args, db)
+	return &limitedEncoding{op.(*longKey), l.Limits}, reply
+}
+
+// Eval implements Op.
+func (o *limitedEncoding) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	k := &v.Keys[0]
+	switch limit, limited := o.limits.packLimit(k.Type()); {
+	case !limited:
+	case k.Long && !o.elements[0].InView && limit.mayPack(k):
+		o.elements[0] = liveRef(0)
+		m.ReadMore()
+		return resp.Value{}
+	case !k.Long && !limit.packs(liveElements(k, k.Type())):
+		o.lookUp(k)
+		return evalLongEncoding(in, k, nil)
+	}
+	return o.longKey.Eval(in, v, m)
+}

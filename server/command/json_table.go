@@ -62,3 +62,6 @@ func splitDocument(text []byte, in *object.Input, m *object.Mutation) ([]jsonrow
 	}
 	return jsonrows.Split(&root, layout)
 }
+
+// jsonCollection returns the commands, the payload and the excerpt of JSON documents.
+func jsonCollection() collectionType { return jsonType{} }

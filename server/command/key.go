@@ -32,3 +32,49 @@ func evalExists(o *keysOp, v *object.View, _ *object.Mutation) resp.Value {
 func evalType(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
 	return resp.Simple(k.Type().String())
 }
+
+// keysOp is an operation whose arguments are all keys.
+type keysOp struct {
+	keyList
+	tally
+	eval    evalKeys
+	strings bool // see object.ReadSet.Strings
+	heads   bool // see object.ReadSet.Heads
+}
+
+// Traits implements Op.
+func (*keysOp) Traits() Traits { return Traits{Overwrites: OverwritesKeys} }
+
+type evalKeys func(o *keysOp, v *object.View, m *object.Mutation) resp.Value
+
+func onlyKeys(eval evalKeys) Parser { return parseKeys(eval, false) }
+
+// onlyHeads is onlyKeys for a command that needs no values.
+func onlyHeads(eval evalKeys) Parser { return parseKeys(eval, true) }
+
+func parseKeys(eval evalKeys, heads bool) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		o := &keysOp{eval: eval, heads: heads}
+		o.fill(args[1:], 1, db)
+		return o, resp.Value{}
+	}
+}
+
+// Reads implements Op.
+func (o *keysOp) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.keys, Strings: o.strings, Heads: o.heads}
+}
+
+// Eval implements Op.
+func (o *keysOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	return o.eval(o, v, m)
+}
+
+// onlyKey parses a command or a subcommand whose only argument is a key. With TypeNone, eval should need no value.
+func onlyKey(t object.Type, eval evalKey) Parser {
+	return func(args [][]byte, db uint8) (Op, resp.Value) {
+		o := newKeyOp(t, args[len(args)-1], db, eval)
+		o.heads = t == object.TypeNone
+		return o, resp.Value{}
+	}
+}

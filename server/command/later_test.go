@@ -160,7 +160,7 @@ func TestLCSAgainstRedis(t *testing.T) {
 
 func TestLCSLimit(t *testing.T) {
 	s := newStore(t)
-	s.table = command.New(command.Limits{MaxString: 64})
+	s.table = command.NewTable(command.Limits{MaxString: 64})
 	compare(t, `
 		MSET a xyz b wxyz
 		LCS a a -> $3 xyz

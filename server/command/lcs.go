@@ -27,7 +27,7 @@ type commonSubsequence struct {
 	bad                         resp.Error // about the options; an error about the keys comes first
 }
 
-func (l Limits) parseLCS(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseLCS(args [][]byte, db uint8) (Op, resp.Value) {
 	o := &commonSubsequence{maxPairs: l.maxString() / lcsPairCost}
 	o.fill(args[1:3], 1, db)
 	o.bad = o.parseOptions(args[3:])

@@ -112,7 +112,7 @@ func (r reach) of(k *object.KeyState, ref *object.ElementRef, m *object.Mutation
 		if int64(len(some)) == r.n {
 			break
 		}
-		some = append(some, element{sub, value})
+		some = append(some, element{name: sub, value: value})
 	}
 	return some, true
 }
@@ -147,7 +147,7 @@ func (r reach) ofPlaces(k *object.KeyState, ref *object.ElementRef, m *object.Mu
 		return nil, false
 	}
 	for sub, value := range placed {
-		some = append(some, element{sub, value})
+		some = append(some, element{name: sub, value: value})
 	}
 	return some, true
 }
@@ -207,12 +207,12 @@ func take(m *object.Mutation, key int, k *object.KeyState, gone []element) {
 }
 
 // popping parses LPOP and RPOP: https://redis.io/commands/lpop
-func popping(command string, side object.Side) Parser {
+func popping(name string, side object.Side) Parser {
 	first := *newOnList(nil, 0, reach{side: side, n: 1}, evalPopFirst) // all share its run, which nobody changes
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		switch {
 		case len(args) > 3:
-			return nil, resp.WrongArity(command).Value()
+			return nil, resp.WrongArity(name).Value()
 		case len(args) == 2:
 			o := first
 			o.oneKey = onKey(args[1], db)

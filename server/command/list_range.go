@@ -122,9 +122,6 @@ type headRange struct {
 	span span
 }
 
-// maxCopied is up to how many bytes of values are copied into a reply. For more it points to them.
-const maxCopied = 64 << 10
-
 // Eval implements Op.
 func (o *headRange) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k, run := &v.Keys[0], o.reach.run()

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -90,7 +89,7 @@ func (t *Multi) declare(e object.ElementRef) {
 
 // fromListEnd reports whether a run begins at one end of a list.
 func fromListEnd(r *object.Run) bool {
-	return bytes.Equal(r.From, listFrom) && r.Most > 0 && r.Skip == 0
+	return len(r.From) == 1 && r.From[0] == object.SubListElement && r.Most > 0 && r.Skip == 0
 }
 
 // Joins reports whether an operation costs no more within a transaction than alone.

@@ -56,7 +56,7 @@ type restore struct {
 }
 
 // parseRestore checks IDLETIME and FREQ, and then ignores them: a node keeps the uses of keys in its memory, apart from their rows.
-func (l Limits) parseRestore(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseRestore(args [][]byte, db uint8) (Op, resp.Value) {
 	o := &restore{oneKey: onKey(args[1], db), ttl: args[2], payload: args[3], limit: int(min(l.maxString(), math.MaxInt))}
 	var idle, freq bool
 	for i := 4; i < len(args); i++ {
@@ -209,3 +209,24 @@ func (o *restore) decode(in *object.Input, m *object.Mutation) (*rdb.Value, resp
 	}
 	return nil, resp.ErrPayloadFormat
 }
+
+// codecOf returns the codec that restores values of a type; zero for a string.
+func codecOf(as rdb.Type) payloadCodec {
+	for _, t := range collectionTypes {
+		if t == nil {
+			continue
+		}
+		if c := t.payload(); c.as == as {
+			return c
+		}
+	}
+	return payloadCodec{}
+}
+
+// WriteCollection writes a key to an RDB file. parts has the rows of each type byte of t, which were read from the last type byte to the first.
+func WriteCollection(w *rdb.FileWriter, k rdb.Key, t object.Type, parts []Section) error {
+	return typeOf(t).payload().write(w, k, parts)
+}
+
+// ExportsAtOnce reports whether one operation should read all rows of a key, because rows of different moments may not fit together.
+func ExportsAtOnce(t object.Type) bool { return typeOf(t).payload().atOnce }

@@ -32,19 +32,6 @@ type payloadCodec struct {
 	atOnce bool
 }
 
-// codecOf returns the codec that restores values of a type; zero for a string.
-func codecOf(as rdb.Type) payloadCodec {
-	for _, t := range collectionTypes {
-		if t == nil {
-			continue
-		}
-		if c := t.payload(); c.as == as {
-			return c
-		}
-	}
-	return payloadCodec{}
-}
-
 // elementCodec returns the codec of a type that has one row for each element of the payload. restore gets the index of its element.
 func elementCodec(
 	as rdb.Type,

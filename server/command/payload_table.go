@@ -1,7 +1,7 @@
 package command
 
 // payloadCommands export and import values in Redis's format. MIGRATE is in package server, since it uses the network.
-func payloadCommands(l Limits) []Command {
+func payloadCommands(l settings) []Command {
 	return []Command{
 		{Name: "dump", Parse: parseDump, Hits: HitUnlessNil},
 		{Name: "restore", Parse: l.parseRestore, notify: notifyRestore},

@@ -19,7 +19,7 @@ func TestPipelineBody(t *testing.T) {
 	if n := bytes.Count(body, long); n != 1 {
 		t.Errorf("the body has a repeated first argument %d times", n)
 	}
-	op, err := command.ParseBody(s.table, 0, tagSlot, body)
+	op, err := command.NewDecoder(s.table).ParseBody(0, tagSlot, body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestPipelineBody(t *testing.T) {
 		malformed = append(malformed, body[:n])
 	}
 	for _, b := range malformed {
-		if _, err := command.ParseBody(s.table, 0, tagSlot, b); !errors.Is(err, command.ErrBody) {
+		if _, err := command.NewDecoder(s.table).ParseBody(0, tagSlot, b); !errors.Is(err, command.ErrBody) {
 			t.Errorf("%q: %v", b, err)
 		}
 	}

@@ -163,7 +163,7 @@ func TestTransactionWithProgram(t *testing.T) {
 // What a program is sent to another node as makes the same program there.
 func TestProgramBody(t *testing.T) {
 	s := newStore(t)
-	table := command.New(command.DefaultLimits())
+	table := command.NewTable(command.DefaultLimits())
 	row := *table["get"]
 	row.Name = "eval"
 	row.Facts = resp.Lookup("eval")
@@ -173,7 +173,7 @@ func TestProgramBody(t *testing.T) {
 	table["eval"] = &row
 	p := command.NewProgram([]object.KeyRef{ref("k")}, nil)
 	p.PassAs("eval", "k", byteArgs([]string{"0"}), 0)
-	op, err := command.ParseBody(table, 0, command.Slot([]byte("k")), p.AppendBody(nil))
+	op, err := command.NewDecoder(table).ParseBody(0, command.Slot([]byte("k")), p.AppendBody(nil))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -205,3 +205,9 @@ func (s *Steps) touchOwn(k object.KeyRef) {
 		s.part.touch(k)
 	}
 }
+
+// SetLayout says where the keys of a built-in program lie. It is called before the program runs.
+func (p *Program) SetLayout(l Layout) { p.layout = l }
+
+// InSlot returns the layout of the running program, and whether its reach is ReachSlot.
+func (s *Steps) InSlot() (Layout, bool) { return s.p.layout, s.p.reach == ReachSlot }

@@ -26,7 +26,7 @@ const maxRecovered = 10_000
 func RecoveryOf(commands ...Invocation) Recovery {
 	all, args := NoRecovery, 0
 	for i := range commands {
-		r := commands[i].recovery(len(commands) == 1)
+		r := recoveryOf(&commands[i], len(commands) == 1)
 		if args += len(commands[i].Args); i > 0 && r != all || args > maxRecovered {
 			return NoRecovery
 		}
@@ -38,14 +38,14 @@ func RecoveryOf(commands ...Invocation) Recovery {
 // Overwrites reports whether commands that run as one operation only replace or remove the keys and elements that they name.
 func Overwrites(commands ...Invocation) bool {
 	for i := range commands {
-		if commands[i].recovery(len(commands) == 1) != ByRepeat {
+		if recoveryOf(&commands[i], len(commands) == 1) != ByRepeat {
 			return false
 		}
 	}
 	return len(commands) > 0
 }
 
-func (c *Invocation) recovery(alone bool) Recovery {
+func recoveryOf(c *Invocation, alone bool) Recovery {
 	switch c.Name {
 	case "setex", "psetex", "mset", "del", "unlink", "hset", "hmset", "hdel", "sadd", "srem", "zrem":
 		return ByRepeat

@@ -47,9 +47,9 @@ type written struct {
 
 // repeatAfter evaluates the repeat of a write without a receipt, on a key with some history. It returns the key afterwards.
 func repeatAfter(t *testing.T, line string, excuse uint64, history ...written) (resp.Value, *object.KeyState) {
-	table, v := command.New(command.DefaultLimits()), object.View{Keys: []object.KeyState{{AllElements: true}}}
+	table, v := command.NewTable(command.DefaultLimits()), object.View{Keys: []object.KeyState{{AllElements: true}}}
 	run := func(ms int64, body []byte) resp.Value {
-		op, err := command.ParseBody(table, 0, tagSlot, body)
+		op, err := command.NewDecoder(table).ParseBody(0, tagSlot, body)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,8 +159,8 @@ func TestRepeatAfterTheKeyHasExpired(t *testing.T) {
 }
 
 func TestBodiesOfRecovery(t *testing.T) {
-	table := command.New(command.DefaultLimits())
-	parse := func(body []byte) (command.Op, error) { return command.ParseBody(table, 0, tagSlot, body) }
+	table := command.NewTable(command.DefaultLimits())
+	parse := func(body []byte) (command.Op, error) { return command.NewDecoder(table).ParseBody(0, tagSlot, body) }
 	pops, err := parse(command.AppendMultiBody(nil, invocations("LPOP {t}a 2; LPOP {t}a; RPOP {t}a; ZPOPMAX {t}z 5"), nil))
 	if err != nil {
 		t.Fatal(err)

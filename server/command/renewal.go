@@ -100,6 +100,9 @@ func (r *Renewal) Reads() object.ReadSet {
 	return reads
 }
 
+// Traits implements Op.
+func (*Renewal) Traits() Traits { return Traits{ReadsStamps: true} }
+
 // Eval implements Op.
 func (r *Renewal) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	renewed := make([][]element, len(r.ends))
@@ -178,7 +181,7 @@ func (r *Renewal) AppendBody(dst []byte) []byte {
 
 var errTakes = errors.New("a pop of no elements, or of too many")
 
-func (r *bodyReader) renewal() Op {
+func readRenewal(r *bodyReader) Op {
 	op := &Renewal{after: object.HLC(r.Uint64())}
 	for range r.Count(2+1+8, math.MaxInt) {
 		key, flags, takes := r.key(), r.Uint8(), r.Uint64()

@@ -78,6 +78,9 @@ func (r *Repeat) Reads() object.ReadSet {
 	return reads
 }
 
+// Traits implements Op.
+func (*Repeat) Traits() Traits { return Traits{ReadsStamps: true} }
+
 // Eval implements Op.
 func (r *Repeat) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	f, latest := &r.first, r.latest(v)

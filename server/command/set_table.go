@@ -16,7 +16,7 @@ func (setType) commands(l Limits) []Command {
 		{Name: "scard", Parse: counting(set), Hits: HitSeen},
 		{Name: "smembers", Parse: showing(set, Show{As: resp.KindSet, Names: true}), Hits: HitSeen},
 		{Name: "srandmember", Parse: parseRandomMember, Hits: HitSeen},
-		{Name: "sscan", Parse: l.scanning(set), Hits: HitSeen},
+		{Name: "sscan", Parse: scanning(l, set), Hits: HitSeen},
 
 		{Name: "sadd", Parse: naming(set, writeElements), notify: notifyAdded},
 		{Name: "srem", Parse: naming(set, removeElements)},

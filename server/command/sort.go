@@ -18,7 +18,7 @@ type sortElements struct {
 	gets                               []sortPattern // "#" without GET
 }
 
-func (l Limits) sorting(name string) Parser {
+func (l settings) sorting(name string) Parser {
 	readOnly := name == "sort_ro"
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		o := &sortElements{limit: -1}
@@ -267,7 +267,7 @@ type patternSort struct {
 }
 
 // sortProgram returns the operation of a SORT with patterns. name and args are those of the command.
-func (l Limits) sortProgram(o *sortElements, name string, args [][]byte) *Program {
+func (l settings) sortProgram(o *sortElements, name string, args [][]byte) *Program {
 	each := patternSort{sortElements: o, key: o.keys[o.at(o.first)], readOnly: name == "sort_ro"}
 	if l.Events != nil {
 		each.events = l.Events()
@@ -277,14 +277,14 @@ func (l Limits) sortProgram(o *sortElements, name string, args [][]byte) *Progra
 		x.steps = s
 		return x.run()
 	})
-	p.layout = l.Layout
+	p.SetLayout(l.Layout)
 	p.PassAs(name, string(args[1]), args[2:], each.key.DB)
 	return p
 }
 
 func (x *patternSort) run() resp.Value {
-	if p := x.steps.p; p.reach == ReachSlot {
-		leaves := func(pattern sortPattern) bool { return pattern.leaves(p.layout, x.key) }
+	if layout, inSlot := x.steps.InSlot(); inSlot {
+		leaves := func(pattern sortPattern) bool { return pattern.leaves(layout, x.key) }
 		switch {
 		case leaves(x.by):
 			return errSortBySlots.Value()

@@ -30,7 +30,7 @@ type store struct {
 }
 
 func newStore(t testing.TB) *store {
-	return &store{t: t, rows: map[string][]byte{}, now: object.HLCOf(1_700_000_000_000), table: command.New(command.DefaultLimits())}
+	return &store{t: t, rows: map[string][]byte{}, now: object.HLCOf(1_700_000_000_000), table: command.NewTable(command.DefaultLimits())}
 }
 
 func storeKey(k object.KeyRef) string { return fmt.Sprintf("%d %s", k.DB, k.Name) }

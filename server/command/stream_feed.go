@@ -133,7 +133,8 @@ func (a *FeedAppend) AppendBody(dst []byte) []byte {
 	return dst
 }
 
-func (r *bodyReader) feedAppend(o FeedOptions) Op {
+// ReadFeedAppend reads the rest of a body of kind 14.
+func ReadFeedAppend(r *bodyReader, o FeedOptions) Op {
 	key, oldest := r.key(), r.Uint64()
 	entries := make([][][]byte, r.Count(1, math.MaxInt32))
 	for i := range entries {

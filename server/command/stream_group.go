@@ -16,8 +16,8 @@ type group struct {
 	polled int    // how many streams the XREADGROUP reads; 0 for other commands
 }
 
-// group returns a group of the stream; nil if there is none.
-func (r keyRows) group(name []byte) *group {
+// groupOf returns a group of the stream; nil if there is none.
+func groupOf(r keyRows, name []byte) *group {
 	sub := stream.GroupSub(name)
 	value, found := r.get(sub)
 	if !found {
@@ -26,7 +26,7 @@ func (r keyRows) group(name []byte) *group {
 	return &group{keyRows: r, Group: stream.GroupOf(sub, value), stored: value}
 }
 
-func (r keyRows) allGroups() (groups []group) {
+func allGroups(r keyRows) (groups []group) {
 	for _, row := range r.all(stream.Groups()) {
 		groups = append(groups, group{keyRows: r, Group: stream.GroupOf(row.name, row.value), stored: row.value})
 	}
@@ -53,7 +53,7 @@ func onGroup(args [][]byte, db uint8, missing func(key, group []byte, noKey bool
 		if err := mismatch(r.state(), object.TypeStream); err != "" {
 			return err.Value()
 		}
-		g := r.group(name)
+		g := groupOf(r, name)
 		if g == nil {
 			return missing(key, name, !r.state().Exists())
 		}
@@ -216,14 +216,14 @@ func (g *group) dropStale(consumer []byte, ids []stream.ID) {
 	}
 }
 
-// show returns the reply for an entry. A command may name an entry many times, so its reply can be far larger than its view.
-func (r keyRows) show(e *stream.Entry) resp.Value {
+// showEntry returns the reply for an entry. A command may name an entry many times, so its reply can be far larger than its view.
+func showEntry(r keyRows, e *stream.Entry) resp.Value {
 	r.shown += e.Size()
 	return entryReply(e)
 }
 
-// entry returns an entry of the stream by its id.
-func (r keyRows) entry(s *stream.Stream, id stream.ID) (stream.Entry, bool) {
+// entryOf returns an entry of the stream by its id.
+func entryOf(r keyRows, s *stream.Stream, id stream.ID) (stream.Entry, bool) {
 	if !s.Floor.Before(id) {
 		return stream.Entry{}, false
 	}

@@ -52,7 +52,7 @@ func (c *claim) take(g *group, p stream.Pending, e *stream.Entry) resp.Value {
 	if g.putPending(p); c.justID {
 		return idReply(p.ID)
 	}
-	return g.show(e)
+	return showEntry(g.keyRows, e)
 }
 
 // parseOptions reads the arguments of XCLAIM behind the ids.
@@ -104,7 +104,7 @@ func parseClaim(args [][]byte, db uint8) (Op, resp.Value) {
 		var claimed []resp.Value
 		for _, id := range ids {
 			p, pending := g.pending(id)
-			switch e, exists := g.entry(s, id); {
+			switch e, exists := entryOf(g.keyRows, s, id); {
 			case pending && !exists:
 				g.dropPending(p)
 			case pending && c.due(&p, g.in.Now()):
@@ -169,7 +169,7 @@ func (o *autoClaim) eval(g *group) resp.Value {
 	attempts = min(attempts, len(found))
 	// An entry that the view lacks looks deleted, and would end the loop below too early. So this loop asks for all entries at once.
 	for i, due := 0, 0; i < attempts && due < o.count; i++ {
-		if g.entry(s, found[i].ID); o.due(&found[i], now) {
+		if entryOf(g.keyRows, s, found[i].ID); o.due(&found[i], now) {
 			due++
 		}
 	}
@@ -179,7 +179,7 @@ func (o *autoClaim) eval(g *group) resp.Value {
 	var claimed, deleted []resp.Value
 	i := 0
 	for ; i < attempts && len(claimed)+len(deleted) < o.count; i++ {
-		switch e, exists := g.entry(s, found[i].ID); {
+		switch e, exists := entryOf(g.keyRows, s, found[i].ID); {
 		case !exists:
 			g.dropPending(found[i])
 			deleted = append(deleted, idReply(found[i].ID))

@@ -92,7 +92,7 @@ func (a *deleteEntries) eval(r keyRows) resp.Value {
 	}
 	var acking *group
 	if a.acks {
-		acking = r.group(a.group)
+		acking = groupOf(r, a.group)
 	}
 	replies := slices.Repeat([]resp.Value{resp.Int(entryMissing)}, a.named)
 	switch {
@@ -129,14 +129,14 @@ type entryDeleter struct {
 func newEntryDeleter(r keyRows, policy refPolicy) *entryDeleter {
 	d := &entryDeleter{rows: r, policy: policy, stream: r.open(), deleted: make(map[stream.ID]bool)}
 	if policy != keepRefs {
-		d.groups = r.allGroups()
+		d.groups = allGroups(r)
 	}
 	return d
 }
 
 // delete returns the reply for an id. As in Redis, the policy also applies to an id without an entry.
 func (d *entryDeleter) delete(id stream.ID) int64 {
-	e, found := d.rows.entry(d.stream, id)
+	e, found := entryOf(d.rows, d.stream, id)
 	needed := false
 	for i := range d.groups {
 		g := &d.groups[i]

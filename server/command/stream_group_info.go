@@ -133,7 +133,7 @@ func pendingSummary(g *group) resp.Value {
 }
 
 // describeGroups returns a map for each group of the stream, sorted by name. describe adds the fields behind the name.
-func (r keyRows) describeGroups(describe func(g *group, f *resp.Fields)) resp.Value {
+func describeGroups(r keyRows, describe func(g *group, f *resp.Fields)) resp.Value {
 	rows := r.all(stream.Groups())
 	replies := make([]resp.Value, len(rows))
 	for i, row := range rows {
@@ -167,7 +167,7 @@ func (g *group) addProgress(f *resp.Fields, s *stream.Stream) {
 func parseInfoGroups(args [][]byte, db uint8) (Op, resp.Value) {
 	return onGroups(args[2], db, resp.ErrNoSuchKey.Value(), func(r keyRows) resp.Value {
 		s := r.open()
-		return r.describeGroups(func(g *group, f *resp.Fields) {
+		return describeGroups(r, func(g *group, f *resp.Fields) {
 			consumers, pending := g.census()
 			f.Int("consumers", int64(len(consumers)))
 			f.Int("pending", pending)
@@ -198,8 +198,8 @@ func parseInfoConsumers(args [][]byte, db uint8) (Op, resp.Value) {
 }
 
 // groupsInFull returns the groups as XINFO STREAM FULL shows them, with up to most pending entries in each list; 0 for all.
-func (r keyRows) groupsInFull(s *stream.Stream, most int) resp.Value {
-	return r.describeGroups(func(g *group, f *resp.Fields) {
+func groupsInFull(r keyRows, s *stream.Stream, most int) resp.Value {
+	return describeGroups(r, func(g *group, f *resp.Fields) {
 		consumers, pending := g.census()
 		g.addProgress(f, s)
 		g.addPending(f, pending, nil, pendingFilter{to: stream.MaxID(), most: most})
@@ -255,7 +255,7 @@ func parseInfoStreamFull(args [][]byte, db uint8) (Op, resp.Value) {
 			f.Add("entries", entriesReply(entries))
 			return counted && loaded
 		})
-		f.Add("groups", r.groupsInFull(s, most))
+		f.Add("groups", groupsInFull(r, s, most))
 		return resp.Map(f...)
 	}).withEntries()
 	o.entryReader(0).ExpectLength(most, true)

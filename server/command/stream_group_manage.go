@@ -55,7 +55,7 @@ func parseGroupCreate(args [][]byte, db uint8) (Op, resp.Value) {
 			return resp.SubcommandSyntax([]byte("xgroup"), args[1]).Value()
 		case !valid && !atEnd:
 			return errStreamID.Value()
-		case r.group(name) != nil:
+		case groupOf(r, name) != nil:
 			return resp.ErrGroupExists.Value()
 		}
 		s := r.open()
@@ -65,7 +65,7 @@ func parseGroupCreate(args [][]byte, db uint8) (Op, resp.Value) {
 		generation = cmp.Or(generation, r.in.Rand)
 		g := group{keyRows: r, Group: stream.NewGroup(name, generation, last, o.entriesRead)}
 		if g.save(); !r.state().Exists() {
-			r.keepStream(s)
+			keepStream(r, s)
 		}
 		r.notify("xgroup-create")
 		return resp.OK()
@@ -73,7 +73,7 @@ func parseGroupCreate(args [][]byte, db uint8) (Op, resp.Value) {
 }
 
 // keepStream writes a row that keeps the key a stream when it has no entries and no groups.
-func (r keyRows) keepStream(s *stream.Stream) {
+func keepStream(r keyRows, s *stream.Stream) {
 	var m object.Mutation
 	s.Create(&m)
 	for _, c := range m.Changes {
@@ -109,7 +109,7 @@ func parseGroupSetID(args [][]byte, db uint8) (Op, resp.Value) {
 func parseGroupDestroy(args [][]byte, db uint8) (Op, resp.Value) {
 	name := args[3]
 	return onGroups(args[2], db, resp.ErrGroupNeedsKey.Value(), func(r keyRows) resp.Value {
-		if r.group(name) == nil {
+		if groupOf(r, name) == nil {
 			return resp.Int(0)
 		}
 		var rows []element
@@ -120,7 +120,7 @@ func parseGroupDestroy(args [][]byte, db uint8) (Op, resp.Value) {
 			r.drop(row.name)
 		}
 		r.drop(stream.GroupSub(name))
-		r.keepStream(r.open()) // after a DEL on the other side of a split, the group may be all that the key has
+		keepStream(r, r.open()) // after a DEL on the other side of a split, the group may be all that the key has
 		r.notify("xgroup-destroy")
 		return resp.Int(1)
 	}).expect(stream.GroupSub(name)).withEntries(), resp.Value{}

@@ -48,11 +48,11 @@ func (r *StreamRead) Delivers(i int) bool {
 func (o *readGroup) eval(s *seeking) resp.Value {
 	var found []resp.Value
 	for i, name := range o.Keys {
-		r := keyRows{s, o.at(i)}
+		r := keyRows{seeking: s, key: o.at(i)}
 		if err := mismatch(r.state(), object.TypeStream); err != "" {
 			return err.Value()
 		}
-		g := r.group(o.Group)
+		g := groupOf(r, o.Group)
 		if g == nil {
 			return resp.NoGroupToRead(name, o.Group).Value()
 		}
@@ -86,7 +86,7 @@ func (o *readGroup) deliver(g *group) []resp.Value {
 	}
 	replies := make([]resp.Value, len(entries))
 	for i := range entries {
-		if replies[i] = g.show(&entries[i]); !o.NoAck {
+		if replies[i] = showEntry(g.keyRows, &entries[i]); !o.NoAck {
 			g.putPending(stream.Pending{ID: entries[i].ID, Consumer: o.Consumer, Time: g.in.Now(), Deliveries: 1})
 		}
 	}
@@ -122,12 +122,12 @@ func (o *readGroup) history(g *group, from stream.ID) []resp.Value {
 	owned, stale := g.selectPending(pendingFilter{from: from, to: stream.MaxID(), most: batchOf(o.Count), owned: true, consumer: o.Consumer})
 	replies := make([]resp.Value, len(owned))
 	for i, p := range owned {
-		e, found := g.entry(s, p.ID)
+		e, found := entryOf(g.keyRows, s, p.ID)
 		if !found {
 			replies[i] = resp.Array(idReply(p.ID), resp.NilArray())
 			continue
 		}
-		replies[i] = g.show(&e)
+		replies[i] = showEntry(g.keyRows, &e)
 		p.Time, p.Deliveries = g.in.Now(), p.Deliveries+1
 		g.putPending(p)
 	}

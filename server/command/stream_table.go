@@ -84,3 +84,6 @@ func streamGroupCommands() []Command {
 		{Name: "xinfo|consumers", Parse: parseInfoConsumers, Hits: HitSeen},
 	}
 }
+
+// streamCollection returns the commands, the payload and the excerpt of streams.
+func streamCollection() collectionType { return streamType{} }

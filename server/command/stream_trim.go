@@ -272,7 +272,7 @@ func newGroupTrim(key []byte, db uint8, t trimming, eval func(*groupTrim) resp.V
 		if err := mismatch(r.state(), object.TypeStream); err != "" {
 			return err.Value()
 		}
-		run := &groupTrim{trimming: t, rows: r, stream: r.open(), groups: r.allGroups()}
+		run := &groupTrim{trimming: t, rows: r, stream: r.open(), groups: allGroups(r)}
 		if r.lacking() {
 			return resp.Value{}
 		}
@@ -345,7 +345,7 @@ func (t *groupTrim) ackThrough(last stream.ID) {
 	for i := range t.groups {
 		pending, _ := t.groups[i].selectPending(pendingFilter{from: first, to: last})
 		for _, p := range pending {
-			if _, found := t.rows.entry(t.stream, p.ID); found {
+			if _, found := entryOf(t.rows, t.stream, p.ID); found {
 				t.groups[i].dropPending(p)
 			}
 		}

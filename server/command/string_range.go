@@ -210,7 +210,7 @@ func (s *editor) cuts(n int) bool {
 
 // parseAppend parses APPEND: https://redis.io/commands/append. The expiry stays. Like Redis it does not hold a new key to the limit: its
 // value has passed as an argument.
-func (l Limits) parseAppend(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseAppend(args [][]byte, db uint8) (Op, resp.Value) {
 	tail := args[2]
 	return onRanges(args[1], db, func(s *editor) resp.Value {
 		n := int64(s.length + len(tail))
@@ -223,7 +223,7 @@ func (l Limits) parseAppend(args [][]byte, db uint8) (Op, resp.Value) {
 }
 
 // parseSetRange parses SETRANGE: https://redis.io/commands/setrange. The expiry stays.
-func (l Limits) parseSetRange(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseSetRange(args [][]byte, db uint8) (Op, resp.Value) {
 	offset, ok := resp.ParseInt(args[2])
 	if !ok {
 		return nil, resp.ErrNotInteger.Value()

@@ -63,13 +63,13 @@ func setUntil(m *object.Mutation, key int, value []byte, at, now int64) {
 	m.Set(key, value, at)
 }
 
-func setExpiring(command string, form deadlineForm) Parser {
+func setExpiring(name string, form deadlineForm) Parser {
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
-		d, err := parseDeadline(form, args[2], command)
+		d, err := parseDeadline(form, args[2], name)
 		if err != "" {
 			return nil, err.Value()
 		}
-		return &expiringSet{oneKey: onKey(args[1], db), value: args[3], deadline: d, command: command}, resp.Value{}
+		return &expiringSet{oneKey: onKey(args[1], db), value: args[3], deadline: d, command: name}, resp.Value{}
 	}
 }
 

@@ -28,7 +28,7 @@ const (
 
 // parseSwapDB parses SWAPDB: https://redis.io/commands/swapdb. The number of its database is a part of every row's key. So the command
 // copies the keys, as one operation of a standalone node. As in Redis, it causes no keyspace notifications.
-func (l Limits) parseSwapDB(args [][]byte, db uint8) (Op, resp.Value) {
+func (l settings) parseSwapDB(args [][]byte, db uint8) (Op, resp.Value) {
 	if l.OneDatabase {
 		return nil, errSwapCluster.Value()
 	}
@@ -48,7 +48,7 @@ func (l Limits) parseSwapDB(args [][]byte, db uint8) (Op, resp.Value) {
 		return nil, errSwapFeed.Value()
 	}
 	p := NewProgram(nil, func(s *Steps) resp.Value { return swapDatabases(s, uint8(dbs[0]), uint8(dbs[1])) })
-	p.layout = l.Layout
+	p.SetLayout(l.Layout)
 	p.PassAs("swapdb", string(args[1]), args[2:], db)
 	return p, resp.Value{}
 }

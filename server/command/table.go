@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -28,88 +27,6 @@ type Command struct {
 	Facts *resp.Command
 }
 
-// commands are the rows. To serve another command, write one here: its facts come from package resp.
-func commands(l Limits) []Command {
-	rows := slices.Concat(stringCommands(l), bitmapCommands(l), hyperLogLogCommands(l), geoCommands(), keyCommands(l), payloadCommands(l))
-	for _, t := range collectionTypes {
-		if t != nil {
-			rows = append(rows, t.commands(l)...)
-		}
-	}
-	return rows
-}
-
-func stringCommands(l Limits) []Command {
-	return []Command{
-		{Name: "get", Parse: parseGet, Hits: HitUnlessNil},
-		{Name: "getdel", Parse: onlyKey(object.TypeString, evalGetDel), Hits: HitUnlessNil, Use: UseNone},
-		{Name: "getex", Parse: parseGetEx, Hits: HitUnlessNil, notify: notifyExpiry},
-		{Name: "getset", Parse: parseGetSet, Hits: HitUnlessNil, notify: notifyAs("set")},
-		{Name: "mget", Parse: parseMGet, Split: SplitArray, Hits: HitEach},
-		{Name: "digest", Parse: onlyKey(object.TypeString, evalDigest), Hits: HitUnlessNil},
-		{Name: "strlen", Parse: parseStrlen, Hits: HitSeen, Heads: true},
-		{Name: "getrange", Parse: parseGetRange, Hits: HitSeen},
-		{Name: "substr", Parse: parseGetRange, Hits: HitSeen},
-
-		{Name: "set", Parse: parseSet, Hits: HitWithGet, Heads: true},
-		{Name: "setnx", Parse: parseMSetNX, notify: notifyAs("set"), Heads: true},
-		{Name: "setex", Parse: setExpiring("setex", afterSeconds), notify: notifyAs("set"), Heads: true},
-		{Name: "psetex", Parse: setExpiring("psetex", afterMillis), notify: notifyAs("set"), Heads: true},
-		{Name: "mset", Parse: parseMSet, Split: SplitPairs, notify: notifyPairs, Heads: true},
-		{Name: "msetex", Parse: parseMSetEx, notify: notifyPairs, Heads: true},
-		{Name: "lcs", Parse: l.parseLCS, Hits: HitSeen},
-		{Name: "msetnx", Parse: parseMSetNX, notify: notifyPairs, Heads: true},
-		{Name: "append", Parse: l.parseAppend, notify: notifyString("append")},
-		{Name: "setrange", Parse: l.parseSetRange, notify: notifyString("setrange")},
-
-		{Name: "getctx", Parse: parseGetCtx, Hits: HitIfValues},
-		{Name: "delctx", Parse: parseDelCtx, notify: notifyDelCtx},
-
-		{Name: "incr", Parse: parseIncr, notify: notifyAs("incrby")},
-		{Name: "decr", Parse: parseDecr, notify: notifyAs("incrby")},
-		{Name: "incrby", Parse: parseIncrBy},
-		{Name: "decrby", Parse: parseDecrBy, notify: notifyAs("incrby")},
-		{Name: "incrbyfloat", Parse: parseIncrByFloat},
-		{Name: "increx", Parse: parseIncrEx, notify: notifyIncrEx},
-	}
-}
-
-func keyCommands(l Limits) []Command {
-	const anyType = object.TypeNone
-	return []Command{
-		{Name: "del", Parse: onlyHeads(evalDelete), Split: SplitSum, Use: UseNone, Heads: true},
-		{Name: "unlink", Parse: onlyHeads(evalDelete), Split: SplitSum, Use: UseNone, Heads: true},
-		{Name: "delex", Parse: parseDelEx},
-		{Name: "delifeq", Parse: parseDelIfEq},
-		{Name: "exists", Parse: onlyHeads(evalExists), Split: SplitSum, Hits: HitCount, Use: UseNone, Heads: true},
-		{Name: "touch", Parse: onlyHeads(evalExists), Split: SplitSum, Hits: HitCount, Use: UseAlways, Heads: true},
-		{Name: "type", Parse: onlyKey(anyType, evalType), Hits: HitUnlessNone, Use: UseNone, Heads: true},
-		{Name: "rename", Parse: renaming(true), notify: notifyTransfer("rename")},
-		{Name: "sort", Parse: l.sorting("sort"), Hits: HitSeen, notify: notifyAs("sortstore")},
-		{Name: "sort_ro", Parse: l.sorting("sort_ro"), Hits: HitSeen},
-		{Name: "renamenx", Parse: renaming(false), notify: notifyTransfer("rename")},
-		{Name: "copy", Parse: parseCopy, Hits: HitSeen, notify: notifyTransfer("copy")},
-		{Name: "move", Parse: parseMove, notify: notifyTransfer("move")},
-		{Name: "swapdb", Parse: l.parseSwapDB},
-
-		{Name: "expire", Parse: expiring("expire", afterSeconds), notify: notifyExpiry},
-		{Name: "pexpire", Parse: expiring("pexpire", afterMillis), notify: notifyExpiry},
-		{Name: "expireat", Parse: expiring("expireat", atSeconds), notify: notifyExpiry},
-		{Name: "pexpireat", Parse: expiring("pexpireat", atMillis), notify: notifyExpiry},
-		{Name: "persist", Parse: parsePersist, notify: notifyExpiry},
-		{Name: "ttl", Parse: onlyKey(anyType, timeLeft(afterSeconds)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
-		{Name: "pttl", Parse: onlyKey(anyType, timeLeft(afterMillis)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
-		{Name: "expiretime", Parse: onlyKey(anyType, timeLeft(atSeconds)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
-		{Name: "pexpiretime", Parse: onlyKey(anyType, timeLeft(atMillis)), Hits: HitUnlessMinus2, Use: UseNone, Heads: true},
-
-		{Name: "object|encoding", Parse: l.parseEncoding, Hits: HitUnlessNil, Use: UseNone},
-		{Name: "object|refcount", Parse: onlyKey(anyType, ifThere(resp.Int(1))), Hits: HitUnlessNil, Use: UseNone},
-		{Name: "object|idletime", Parse: l.parseIdleTime, Hits: HitSeen, Use: UseAsks},
-		{Name: "object|freq", Parse: parseFrequency, Hits: HitSeen, Use: UseAsks},
-		{Name: "memory|usage", Parse: parseMemoryUsage, Use: UseNone},
-	}
-}
-
 // Split is how a command over several slots is done in parts, one a slot, on a ring of several nodes.
 type Split uint8
 
@@ -125,9 +42,8 @@ const (
 // Table is the commands on keys by name.
 type Table map[string]*Command
 
-// New returns the table of all commands on keys. It panics when a row is wrong: no limits are.
-func New(l Limits) Table {
-	rows := commands(l)
+// TableOf returns the table of the rows, and keeps them. It panics when a row is wrong: no limits are.
+func TableOf(rows []Command, l Limits) Table {
 	table := make(Table, len(rows))
 	for i := range rows {
 		c := &rows[i]
@@ -182,12 +98,14 @@ func (l Limits) feedDB() object.DBSet {
 	return l.FeedDB()
 }
 
-func (l Limits) maxString() int64 {
-	if l.LiveMaxString != nil {
-		return l.LiveMaxString()
-	}
-	return l.MaxString
-}
-
 // DefaultLimits are those of Redis.
 func DefaultLimits() Limits { return Limits{MaxString: 512 << 20} }
+
+// Timeout reads how long a waiting command may wait, in ms; 0 for ever.
+type Timeout func(args [][]byte) (ms int64, bad resp.Error)
+
+// CountCache returns the result of count(value). It may remember a successful result, but must not keep value.
+type CountCache func(value []byte, count func([]byte) (n int64, ok bool)) (n int64, ok bool)
+
+// IdleTimes returns for how many ms a key has not been used at this node; false if that is not known. rowKey is the engine key of its row.
+type IdleTimes func(rowKey []byte, now object.HLC) (ms int64, known bool)

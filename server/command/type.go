@@ -33,34 +33,15 @@ type Excerpt struct {
 	Columns  []string // the titles of the values that Command returns for each element; none if it returns one text
 }
 
-// ExcerptOf returns the excerpt of n elements for a reply of TYPE; false if that is no type of collection.
-func ExcerptOf(typeName string, n int) (Excerpt, bool) {
-	for t, c := range collectionTypes {
-		if c != nil && object.Type(t).String() == typeName {
-			return c.excerpt(n), true
-		}
-	}
-	return Excerpt{}, false
-}
-
-// collectionTypes has every type of collection, and nil for the other types.
-var collectionTypes = [object.TypeCount]collectionType{
-	object.TypeHash:      hashType{},
-	object.TypeSet:       setType{},
-	object.TypeSortedSet: zsetType{},
-	object.TypeList:      listType{},
-	object.TypeStream:    streamType{},
-	object.TypeJSON:      jsonType{},
-	object.TypeBloom:     bloomType{},
-}
-
-// typeOf returns a type of collection. A string or a missing key counts as an empty hash.
-func typeOf(t object.Type) collectionType {
-	if c := collectionTypes[t]; c != nil {
-		return c
-	}
-	return hashType{}
-}
-
 // elementKind returns the type byte of the elements of a collection. A string or a missing key counts as an empty hash.
 func elementKind(t object.Type) byte { return cmp.Or(t.Kind(), object.SubHashField) }
+
+// Awaited is what a waiting command takes from: the first of some keys that is of a type. While it waits it passes over those of another.
+type Awaited struct {
+	Keys []object.KeyRef
+	Type object.Type
+	// Moves says that the command pushes the element to another key.
+	Moves bool
+	// Group names the readers that share the elements, for a type that is not popped.
+	Group string
+}

@@ -208,7 +208,7 @@ var wanting = map[string]string{
 // ofType returns the commands of a category of the protocol, each with k as its key and 1 for all other arguments.
 func ofType(t *testing.T, name string) [][]string {
 	var lines [][]string
-	for _, c := range command.New(command.DefaultLimits()) {
+	for _, c := range command.NewTable(command.DefaultLimits()) {
 		if !slices.Contains(c.Facts.Categories.Names(), "@"+name) {
 			continue
 		}

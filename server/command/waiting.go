@@ -8,9 +8,6 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// Timeout reads how long a waiting command may wait, in ms; 0 for ever.
-type Timeout func(args [][]byte) (ms int64, bad resp.Error)
-
 // lastArgument is the place of a timeout that follows any number of keys.
 const lastArgument = 0
 
@@ -42,16 +39,6 @@ func parseTimeout(arg []byte) (ms int64, bad resp.Error) {
 	default:
 		return int64(f), ""
 	}
-}
-
-// Awaited is what a waiting command takes from: the first of some keys that is of a type. While it waits it passes over those of another.
-type Awaited struct {
-	Keys []object.KeyRef
-	Type object.Type
-	// Moves says that the command pushes the element to another key.
-	Moves bool
-	// Group names the readers that share the elements, for a type that is not popped.
-	Group string
 }
 
 // AwaitedBy returns what an operation takes from, which the parser of a waiting command has made.

@@ -40,7 +40,7 @@ func (zsetType) commands(l Limits) []Command {
 		{Name: "zrangebylex", Parse: names.showing, Hits: HitSeen},
 		{Name: "zrevrangebylex", Parse: lastName.showing, Hits: HitSeen},
 		{Name: "zrandmember", Parse: parseRandomZSet, Hits: HitSeen},
-		{Name: "zscan", Parse: l.scanning(sorted), Hits: HitSeen},
+		{Name: "zscan", Parse: scanning(l, sorted), Hits: HitSeen},
 
 		{Name: "zadd", Parse: parseZAdd, notify: notifyScores},
 		{Name: "zincrby", Parse: parseZIncrBy, notify: notifyScores},

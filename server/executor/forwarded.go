@@ -31,7 +31,7 @@ func (r *Receiver) Parse(slot object.Slot, body []byte) (request.ForwardedOp, er
 	if slot == cluster.AnySlot {
 		return r.parseSpanning(body)
 	}
-	op, err := command.ParseBody(r.Table, r.Layout, slot, body)
+	op, err := command.NewDecoder(r.Table).ParseBody(r.Layout, slot, body)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (r *Receiver) Parse(slot object.Slot, body []byte) (request.ForwardedOp, er
 }
 
 func (r *Receiver) parseSpanning(body []byte) (request.ForwardedOp, error) {
-	op, err := command.ParseSpanning(r.Table, body)
+	op, err := command.NewDecoder(r.Table).ParseSpanning(body)
 	if err != nil {
 		return nil, err
 	}

@@ -345,12 +345,6 @@ func (e *Engine) readLibrary(source string, timeout time.Duration) (lib *Library
 //
 //	set = stamp u64, as catalog.Stamp | payload of FUNCTION DUMP
 
-// ExportSet returns the libraries for a node without a catalog.
-func (l *Libraries) ExportSet() []byte {
-	s := l.catalog.Snapshot()
-	return appendPayload(binary.BigEndian.AppendUint64(nil, uint64(s.Latest(catalog.Libraries))), s)
-}
-
 // SetStamp returns the stamp of a set; 0 if it is too short.
 func SetStamp(set []byte) catalog.Stamp {
 	if len(set) < 8 {

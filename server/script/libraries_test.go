@@ -135,8 +135,8 @@ func TestSetOfPreviousVersion(t *testing.T) {
 	if err := l.ImportSet(set); err != nil {
 		t.Fatal(err)
 	}
-	if _, f := l.find("price"); f == nil || string(l.ExportSet()) != string(set) {
-		t.Fatalf("function %v, set %x", f, l.ExportSet())
+	if _, f := l.find("price"); f == nil {
+		t.Fatal("the function of the set is missing")
 	}
 	if err := l.Delete("shop"); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ func newTestEngine(o Options) *Engine {
 
 // runner returns a function that runs a script command which touches no keys.
 func runner(e *Engine) func(words ...string) resp.Value {
-	table := command.New(command.DefaultLimits())
+	table := command.NewTable(command.DefaultLimits())
 	e.Extend(table)
 	return func(words ...string) resp.Value {
 		args := make([][]byte, len(words))

@@ -63,7 +63,7 @@ func start(b *testing.B, store *engine.Store) *cluster.Node {
 
 func benchmark(b *testing.B, keys uint32, depth int, name string) {
 	n := open(b)
-	parse := command.New(command.DefaultLimits())[name].Parse
+	parse := command.NewTable(command.DefaultLimits())[name].Parse
 	value := bytes.Repeat([]byte("v"), 100)
 	run := func(ops int) {
 		drive(n, parse, name == "set", ops, depth, func(int) [][]byte {

@@ -51,7 +51,7 @@ func TestLargeStringIsReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	table, tail := command.New(command.Limits{MaxString: 1 << 30}), strings.Repeat("x", 2<<20)
+	table, tail := command.NewTable(command.Limits{MaxString: 1 << 30}), strings.Repeat("x", 2<<20)
 	for i, step := range []struct {
 		line, want string
 		reads      int64

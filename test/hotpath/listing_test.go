@@ -33,7 +33,7 @@ const (
 )
 
 func newListedNode(t *testing.T, store *engine.Store) *listedNode {
-	n := &listedNode{t: t, table: command.New(command.Limits{MaxString: 1 << 30}), keys: [2]map[string]bool{{}, {}}}
+	n := &listedNode{t: t, table: command.NewTable(command.Limits{MaxString: 1 << 30}), keys: [2]map[string]bool{{}, {}}}
 	var err error
 	n.Node, err = cluster.NewNode(cluster.Options{
 		Store: store, ID: 1, Inc: 1, SlotsPerPartition: listedSlots / listedPartitions, RaiseCeiling: store.RaiseCeiling, Timeout: 5 * time.Minute,

@@ -14,7 +14,7 @@ func BenchmarkZAdd1000000(b *testing.B) { benchmarkMembers(b, 1e6) }
 
 func benchmarkMembers(b *testing.B, members uint32) {
 	n := open(b)
-	parse := command.New(command.DefaultLimits())["zadd"].Parse
+	parse := command.NewTable(command.DefaultLimits())["zadd"].Parse
 	run := func(ops, each int, member func() uint32) {
 		drive(n, parse, true, ops, 16, func(int) [][]byte {
 			args := [][]byte{[]byte("zadd"), []byte("key")}

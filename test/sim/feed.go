@@ -212,7 +212,7 @@ func (o *sinkOp) AppendBody(dst []byte) []byte {
 }
 
 func (w *world) parseSinkOp(slot object.Slot, body []byte) (request.ForwardedOp, error) {
-	parsed, err := product.ParseBody(w.table, layout, slot, body)
+	parsed, err := product.NewDecoder(w.table).ParseBody(layout, slot, body)
 	if err != nil {
 		w.fail("I66 forward", -1, "an operation of the feed: %v", err)
 		return nil, err

@@ -392,7 +392,7 @@ func TestCostPage(t *testing.T) {
 }
 
 func TestCostTableHasEveryCommand(t *testing.T) {
-	missing := command.New(command.DefaultLimits())
+	missing := command.NewTable(command.DefaultLimits())
 	for _, key := range readCostKeys(t) {
 		for _, line := range key.Lines {
 			for _, step := range line.Steps {

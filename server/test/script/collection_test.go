@@ -126,7 +126,7 @@ func TestExpiryDuringScript(t *testing.T) {
 		{adding("ZADD", 0, 600), "PEXPIRE " + expiresIn, "ZCARD", "ZCOUNT -inf +inf"},
 		{adding("HSET", 0, 1), "HPEXPIRE " + expiresIn + " FIELDS 1 e0", "HEXISTS e0", "HLEN"},
 	}
-	table := command.New(command.DefaultLimits())
+	table := command.NewTable(command.DefaultLimits())
 	for _, tc := range cases {
 		synctest.Test(t, func(t *testing.T) {
 			w, moveClocks := servertest.NewClusterWithClock(t, 1)

@@ -37,7 +37,7 @@ func TestScriptDeletesItsOwnEntry(t *testing.T) {
 		key := object.KeyRef{Name: []byte("s")}
 		r := w.Servers[w.Ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1]
 		r.DialForward().Want(`"1-0"`, "XADD", "s", "1", "f", "v")
-		table, runs := command.New(command.DefaultLimits()), 0
+		table, runs := command.NewTable(command.DefaultLimits()), 0
 		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
 			runs++
 			moveClocks() // the next run is in another millisecond
