@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/executor"
 )
 
@@ -94,7 +95,7 @@ func servePop(b blocking) {
 func (b *blockingPop) first() bool {
 	s := b.s
 	if op, _ := b.e.onKeys[s.mode].Parse(b.args, s.db); op != nil {
-		b.awaited = command.AwaitedBy(op)
+		b.awaited = corecmd.AwaitedBy(op)
 		keys := op.Reads().Keys
 		b.linear = s.exec.Linear(keys, true)
 		if s.exec.Locate(keys).Several && !s.exec.Topology.Standalone() {
@@ -219,7 +220,7 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 	for _, i := range b.existing(keys) {
 		args := b.args
 		if len(b.awaited.Keys) > 1 {
-			args = command.FromOne(args, b.awaited.Keys[i].Name)
+			args = corecmd.FromOne(args, b.awaited.Keys[i].Name)
 		}
 		b.run(b.e, args)
 		// A key of another type is refused by the first try only: while the command waits, it may become the right type.

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/server/stats"
@@ -229,7 +230,7 @@ func (e *entry) throttled(o *Options) bool {
 // Commands returns every command and subcommand that a server knows, by its full name in lower case ("client|kill"). The value is
 // the reason why the command is refused, and is empty if the command is served. Any other name gets Redis's error for unknown ones.
 func Commands() map[string]string {
-	onKeys := command.NewTable(command.Limits{})
+	onKeys := corecmd.NewTable(command.Limits{})
 	script.NewEngine(script.Options{}).Extend(onKeys)
 	t, err := newDispatchTable([2]command.Table{onKeys, onKeys}, rows())
 	if err != nil {

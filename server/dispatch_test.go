@@ -9,6 +9,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/script"
 )
 
@@ -16,9 +17,9 @@ import (
 func newTable(t testing.TB) *dispatchTable {
 	t.Helper()
 	limits := command.DefaultLimits()
-	onKeys := [2]command.Table{plainMode: command.NewTable(limits)}
+	onKeys := [2]command.Table{plainMode: corecmd.NewTable(limits)}
 	limits.OneDatabase = true
-	onKeys[clusterMode] = command.NewTable(limits)
+	onKeys[clusterMode] = corecmd.NewTable(limits)
 	for _, commands := range onKeys {
 		script.NewEngine(script.Options{}).Extend(commands)
 	}
@@ -39,7 +40,7 @@ func TestWrongRowsAreNamed(t *testing.T) {
 		{"get", `command "get" has two rows`},
 		{"command|count", `command "command" may come without a subcommand, and nothing runs it`},
 	} {
-		table := command.NewTable(command.DefaultLimits())
+		table := corecmd.NewTable(command.DefaultLimits())
 		_, err := newDispatchTable([2]command.Table{table, table}, []row{{name: c.name, run: pingCommand}})
 		if got := errText(err); !strings.HasSuffix(got, c.err) || c.err == "" && got != "" {
 			t.Errorf("%s: %q, want %q", c.name, got, c.err)
@@ -49,7 +50,7 @@ func TestWrongRowsAreNamed(t *testing.T) {
 	if got := errText(err); !strings.Contains(got, `"ping"`) {
 		t.Errorf("a row that says nothing: %q", got)
 	}
-	table := command.NewTable(command.DefaultLimits())
+	table := corecmd.NewTable(command.DefaultLimits())
 	_, err = newDispatchTable([2]command.Table{table, table}, []row{{name: "blpop", driver: new(driver)}})
 	if got := errText(err); !strings.Contains(got, `"blpop" has a driver`) {
 		t.Errorf("a driver that is not asked for: %q", got)

@@ -5,6 +5,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/script"
 )
@@ -41,7 +42,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (re
 	}
 	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Noted, o.Full, o.Layout
 	limits.LiveMaxString, limits.Encodings, limits.IdleTimes, limits.FeedDB = o.LiveMaxString, o.Encodings, o.IdleTimes, o.FeedDB
-	table := command.NewTable(limits)
+	table := corecmd.NewTable(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})
 	}

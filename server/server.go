@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/admission"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/info"
@@ -105,9 +106,9 @@ func New(o Options) (*Server, error) {
 	limits.LiveMaxString = func() int64 { return s.live.Load().MaxBulk }
 	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }
 	limits.Counts = newCountCache().get
-	onKeys := [2]command.Table{plainMode: command.NewTable(limits)}
+	onKeys := [2]command.Table{plainMode: corecmd.NewTable(limits)}
 	limits.OneDatabase = true
-	onKeys[clusterMode] = command.NewTable(limits)
+	onKeys[clusterMode] = corecmd.NewTable(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})
 	}

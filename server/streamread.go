@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/streamcmd"
 	"github.com/rondokv/rondo/server/executor"
 )
 
@@ -26,7 +27,7 @@ func streamRows() []row {
 
 // readWaits returns nil for a read without BLOCK, and for wrong arguments, which the parser then refuses.
 func readWaits(args [][]byte) func(blocking) {
-	read, bad := command.ParseStreamRead(args)
+	read, bad := streamcmd.ParseStreamRead(args)
 	if bad != "" || !read.Blocks {
 		return nil
 	}
@@ -37,12 +38,12 @@ func readWaits(args [][]byte) func(blocking) {
 // gets an entry, until its time is up.
 type blockingRead struct {
 	blocking
-	read command.StreamRead
+	read streamcmd.StreamRead
 	keys []object.KeyRef
 	all  []int // the indexes of its streams
 	// wide says that it has many streams in several slots of a cluster. A try of all streams is expensive then.
 	wide  bool
-	heads *command.StreamHeads // nil before the first survey
+	heads *streamcmd.StreamHeads // nil before the first survey
 }
 
 // fewStreams is how many streams a blocked read may have without being wide.
@@ -170,7 +171,7 @@ func (b *blockingRead) sieve() *streamSieve {
 		return nil
 	}
 	if b.heads == nil {
-		b.heads = command.NewStreamHeads(&b.read)
+		b.heads = streamcmd.NewStreamHeads(&b.read)
 	}
 	return &streamSieve{keySieve: sieve, heads: b.heads}
 }
@@ -226,7 +227,7 @@ func (b *blockingRead) tryChosen(sieve *streamSieve) (done, valid bool) {
 
 // splitStreams divides XREAD or XREADGROUP into one part for each slot.
 func splitStreams(layout command.Layout, c executor.Invocation) *executor.Scatter {
-	r, _ := command.ParseStreamRead(c.Args) // the parser has refused wrong ones
+	r, _ := streamcmd.ParseStreamRead(c.Args) // the parser has refused wrong ones
 	w := new(executor.Scatter)
 	w.Join = func() resp.Value { return gatherStreams(w, r.Keys, c.Command.Write) }
 	index := make(map[object.Slot]int)
@@ -273,14 +274,14 @@ func gatherStreams(w *executor.Scatter, names [][]byte, write bool) resp.Value {
 
 // delivers reports whether the XREADGROUP of a part takes new entries from its i-th stream.
 func delivers(args [][]byte, i int) bool {
-	r, _ := command.ParseStreamRead(args)
+	r, _ := streamcmd.ParseStreamRead(args)
 	return r.Delivers(i)
 }
 
 // streamSieve divides the streams of a blocking read into those that one try must read, and the rest. See docs/design/streams.md.
 type streamSieve struct {
 	keySieve
-	heads *command.StreamHeads
+	heads *streamcmd.StreamHeads
 
 	chosen, rest []int // indexes of keys, ascending. The streams of one slot stay together, since a read of one slot is always atomic
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 const (
@@ -37,7 +38,7 @@ type reader func(name string, args ...string) resp.Value
 
 // previewOf returns the length of a value, or -1, and its start. storedBytes is the size of the key's rows.
 func previewOf(read reader, typeName string, storedBytes int64) (length int64, p preview) {
-	e, isCollection := command.ExcerptOf(typeName, previewRows)
+	e, isCollection := corecmd.ExcerptOf(typeName, previewRows)
 	if typeName == "string" {
 		e = command.Excerpt{Length: "STRLEN", Command: "GETRANGE", Args: []string{"0", strconv.Itoa(previewBytes - 1)}}
 	} else if !isCollection {

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // everyCommand has each command of the table, on the keys of filled.
@@ -102,7 +103,7 @@ func TestEveryCommandEvaluatedAgain(t *testing.T) {
 	large, other, empty := filled(t, ms, 1, 600), filled(t, ms-50, 20, 550), newPartition(t, ms)
 	s, limits := newStore(t), command.DefaultLimits()
 	limits.Events = func() command.EventClass { return ^command.EventClass(0) }
-	s.table = command.NewTable(limits)
+	s.table = corecmd.NewTable(limits)
 	alone := func(p *partition, how showing) func(command.Op) { return func(op command.Op) { p.attempt(op, how) } }
 	histories := []struct {
 		name    string

@@ -78,7 +78,7 @@ func NewBatch(members []Member, pool Pool, nanos func() int64) *Batch {
 		case *Program:
 			found = append(found, reads.Keys...)
 		case *Multi:
-			if ops = append(ops, op.ops...); len(op.watched) > 0 {
+			if ops = append(ops, op.Ops...); len(op.watched) > 0 {
 				ops = append(ops, watchOf(op.watched))
 			}
 		default:
@@ -128,13 +128,13 @@ func (b *Batch) Reads() object.ReadSet {
 
 // Likely returns the keys that the members will probably touch.
 func (b *Batch) Likely() []object.KeyRef {
-	var all union
+	var all Union
 	for _, m := range b.members {
 		for _, k := range LikelyOf(m.Op) {
-			all.add(k)
+			all.Add(k)
 		}
 	}
-	return all.keys
+	return all.Keys
 }
 
 // Eval is that of Op, but leaves the replies in the members. It does not panic.
@@ -181,7 +181,7 @@ func (b *Batch) runAll(s *Steps) bool {
 		}
 		member.State.Unchanged = len(s.m.Changes) == first
 		s.applyLifetimes(first)
-		writers.note(member, s.reads.union.keys, s.m.Changes[first:])
+		writers.note(member, s.reads.union.Keys, s.m.Changes[first:])
 		if s.p != nil && s.p.left() && !member.State.Unchanged {
 			counts = false // the next evaluation skips this member; this one goes on, to find all members that leave
 		}
@@ -192,7 +192,7 @@ func (b *Batch) runAll(s *Steps) bool {
 			break
 		}
 	}
-	writers.report(s.reads.union.keys)
+	writers.report(s.reads.union.Keys)
 	return counts
 }
 
@@ -280,8 +280,8 @@ func (t *Multi) runIn(s *Steps, random uint64) resp.Value {
 	if len(t.watched) > 0 && s.plain(watchOf(t.watched), 0).Int == 1 {
 		return resp.NilArray()
 	}
-	replies := make([]resp.Value, len(t.ops))
-	for i, op := range t.ops {
+	replies := make([]resp.Value, len(t.Ops))
+	for i, op := range t.Ops {
 		replies[i] = s.plain(op, draw(random, i))
 	}
 	return resp.Array(replies...)
@@ -294,7 +294,7 @@ func Compound(op Op) bool {
 	case *Program:
 		return true
 	case *Multi:
-		return inner.exec || slices.ContainsFunc(inner.ops, Compound)
+		return inner.exec || slices.ContainsFunc(inner.Ops, Compound)
 	default:
 		return inner.Traits().Compound || len(op.Reads().Keys) > 1
 	}
@@ -317,7 +317,7 @@ func (s *Steps) applyLifetimes(first int) {
 		if i > first && key == s.m.Changes[i-1].Key {
 			continue
 		}
-		ttl := s.in.Lifetime(s.reads.union.keys[key].Name)
+		ttl := s.in.Lifetime(s.reads.union.Keys[key].Name)
 		if ttl == 0 {
 			continue
 		}

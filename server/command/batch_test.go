@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/rights"
 	"github.com/rondokv/rondo/test/testseed"
 )
@@ -150,7 +151,7 @@ func TestBatchIsItsMembers(t *testing.T) {
 	limits := command.DefaultLimits()
 	// A blind write that runs alone cannot know that its key is new.
 	limits.Events, limits.Full = func() command.EventClass { return ^command.EventNew }, func() bool { return full }
-	table := command.NewTable(limits)
+	table := corecmd.NewTable(limits)
 	for seed := range testseed.Sample(100) {
 		seeds++
 		play := func(together bool) (log []string) {

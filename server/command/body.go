@@ -38,14 +38,14 @@ import (
 //	key     = db u8 | bytes
 //	name, argument, bytes = uvarint length | bytes; counts are uvarints, integers of fixed size big-endian
 const (
-	bodyVersion = 1
+	BodyVersion = 1
 
 	bodyCommand  = 1
 	bodyMulti    = 2
 	bodyWatch    = 3
 	bodyTouched  = 4
 	bodyRepeat   = 5
-	bodyRenewal  = 6
+	BodyRenewal  = 6
 	bodyOptions  = 7
 	bodyRights   = 8
 	bodyExport   = 9
@@ -54,9 +54,9 @@ const (
 	bodyDatedWatch = 11
 	bodyNode       = 12
 	bodyCovering   = 13
-	bodyFeed       = 14
+	BodyFeed       = 14
 
-	bodyFeedOptions = 15
+	BodyFeedOptions = 15
 )
 
 // Invocation is a command as its parser gets it.
@@ -68,28 +68,28 @@ type Invocation struct {
 
 // AppendBody appends the operation of the command.
 func (c *Invocation) AppendBody(dst []byte) []byte {
-	return c.append(append(object.Grow(dst, SizeOf(c.Args)+binary.MaxVarintLen32*(len(c.Args)+1)+3), bodyVersion, bodyCommand))
+	return c.append(append(object.Grow(dst, SizeOf(c.Args)+binary.MaxVarintLen32*(len(c.Args)+1)+3), BodyVersion, bodyCommand))
 }
 
 func (c *Invocation) append(dst []byte) []byte {
-	dst = appendBytes(append(dst, c.DB), c.Name)
+	dst = AppendBytes(append(dst, c.DB), c.Name)
 	dst = binary.AppendUvarint(dst, uint64(len(c.Args)-1))
 	for _, a := range c.Args[1:] {
-		dst = appendBytes(dst, a)
+		dst = AppendBytes(dst, a)
 	}
 	return dst
 }
 
 // AppendMultiBody appends the transaction of commands, as NewMulti makes it of their operations.
 func AppendMultiBody(dst []byte, commands []Invocation, watched []Watched) []byte {
-	dst = binary.AppendUvarint(append(dst, bodyVersion, bodyMulti), uint64(len(commands)))
+	dst = binary.AppendUvarint(append(dst, BodyVersion, bodyMulti), uint64(len(commands)))
 	for i := range commands {
 		dst = commands[i].append(dst)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(watched)))
 	for i := range watched {
 		w := &watched[i]
-		dst = appendKey(dst, w.Key)
+		dst = AppendKey(dst, w.Key)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.HLC))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.Node))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.Inc))
@@ -99,7 +99,7 @@ func AppendMultiBody(dst []byte, commands []Invocation, watched []Watched) []byt
 
 // AppendTouched appends an operation with scripts. They are known to touch keys, of which one is enough to tell the slot.
 func AppendTouched(dst []byte, keys []object.KeyRef, op interface{ AppendBody([]byte) []byte }) []byte {
-	return appendInner(appendKeys(append(dst, bodyVersion, bodyTouched), keys[:min(len(keys), 1)]), op)
+	return appendInner(appendKeys(append(dst, BodyVersion, bodyTouched), keys[:min(len(keys), 1)]), op)
 }
 
 // appendInner appends the body of an operation within another body.
@@ -120,14 +120,14 @@ func SizeOf(args [][]byte) (n int) {
 func appendKeys(dst []byte, keys []object.KeyRef) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(keys)))
 	for _, k := range keys {
-		dst = appendKey(dst, k)
+		dst = AppendKey(dst, k)
 	}
 	return dst
 }
 
-func appendKey(dst []byte, k object.KeyRef) []byte { return appendBytes(append(dst, k.DB), k.Name) }
+func AppendKey(dst []byte, k object.KeyRef) []byte { return AppendBytes(append(dst, k.DB), k.Name) }
 
-func appendBytes[T string | []byte](dst []byte, b T) []byte {
+func AppendBytes[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
@@ -139,7 +139,7 @@ type Decoder struct {
 	// Table is that of a server that is no cluster.
 	Table Table
 	// Other reads the kinds of body that belong to data types. It fails r for an unknown kind.
-	Other func(r *bodyReader, kind byte) Op
+	Other func(r *BodyReader, kind byte) Op
 }
 
 // ParseBody makes the operation of a body. All its
@@ -175,7 +175,7 @@ func (d Decoder) ParseSpanning(body []byte) (Op, error) {
 }
 
 func (d Decoder) parse(body []byte) (Op, error) {
-	r := bodyReader{Reader: codec.NewReader(body, errMalformed), decoder: d}
+	r := BodyReader{Reader: codec.NewReader(body, errMalformed), decoder: d}
 	op := r.operation()
 	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBody, err)
@@ -183,8 +183,8 @@ func (d Decoder) parse(body []byte) (Op, error) {
 	return op, nil
 }
 
-// bodyReader reads a body. After an error, the operations that its methods return may be nil or incomplete.
-type bodyReader struct {
+// BodyReader reads a body. After an error, the operations that its methods return may be nil or incomplete.
+type BodyReader struct {
 	codec.Reader
 	decoder Decoder
 }
@@ -194,8 +194,8 @@ var (
 	errArity     = errors.New("wrong number of arguments")
 )
 
-func (r *bodyReader) operation() Op {
-	if version := r.Uint8(); version != bodyVersion {
+func (r *BodyReader) operation() Op {
+	if version := r.Uint8(); version != BodyVersion {
 		r.Fail(fmt.Errorf("version %d", version))
 	}
 	kind := r.Uint8()
@@ -205,7 +205,7 @@ func (r *bodyReader) operation() Op {
 	return r.withOptions(kind)
 }
 
-func (r *bodyReader) withTouched(kind byte) Op {
+func (r *BodyReader) withTouched(kind byte) Op {
 	if kind != bodyTouched {
 		return r.kind(kind)
 	}
@@ -219,7 +219,7 @@ func (r *bodyReader) withTouched(kind byte) Op {
 	return op
 }
 
-func (r *bodyReader) kind(kind byte) Op {
+func (r *BodyReader) kind(kind byte) Op {
 	switch kind {
 	case bodyCommand:
 		return r.command()
@@ -242,7 +242,7 @@ func (r *bodyReader) kind(kind byte) Op {
 	return op
 }
 
-func (r *bodyReader) db() uint8 {
+func (r *BodyReader) db() uint8 {
 	db := r.Uint8()
 	if db >= object.DBCount {
 		r.Fail(fmt.Errorf("database %d", db))
@@ -251,17 +251,17 @@ func (r *bodyReader) db() uint8 {
 }
 
 // argument reads bytes. As in a client's request, an empty argument is not nil.
-func (r *bodyReader) argument() []byte {
+func (r *BodyReader) argument() []byte {
 	if b := r.Bytes(); b != nil {
 		return b
 	}
 	return []byte{}
 }
 
-func (r *bodyReader) command() Op { return r.parse(r.invocation()) }
+func (r *BodyReader) command() Op { return r.parse(r.invocation()) }
 
 // invocation reads a command. Its name is the first of args.
-func (r *bodyReader) invocation() (db uint8, args [][]byte) {
+func (r *BodyReader) invocation() (db uint8, args [][]byte) {
 	db, name := r.db(), r.Bytes()
 	args = make([][]byte, 1+r.Count(1, math.MaxInt))
 	args[0] = name
@@ -271,7 +271,7 @@ func (r *bodyReader) invocation() (db uint8, args [][]byte) {
 	return db, args
 }
 
-func (r *bodyReader) parse(db uint8, args [][]byte) Op {
+func (r *BodyReader) parse(db uint8, args [][]byte) Op {
 	name := args[0]
 	switch c := r.decoder.Table[string(name)]; {
 	case r.Err() != nil:
@@ -289,14 +289,14 @@ func (r *bodyReader) parse(db uint8, args [][]byte) Op {
 	return nil
 }
 
-func (r *bodyReader) multi() Op {
+func (r *BodyReader) multi() Op {
 	ops := make([]Op, r.Count(3, math.MaxInt))
 	for i := range ops {
 		ops[i] = r.command()
 	}
 	watched := make([]Watched, r.Count(2+3*8, math.MaxInt))
 	for i := range watched {
-		watched[i].Key = r.key()
+		watched[i].Key = r.Key()
 		watched[i].Version = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
 	}
 	if r.Err() != nil {
@@ -305,12 +305,12 @@ func (r *bodyReader) multi() Op {
 	return NewTransaction(ops, watched)
 }
 
-func (r *bodyReader) key() object.KeyRef { return object.KeyRef{DB: r.db(), Name: r.argument()} }
+func (r *BodyReader) Key() object.KeyRef { return object.KeyRef{DB: r.db(), Name: r.argument()} }
 
-func (r *bodyReader) keys() []object.KeyRef {
+func (r *BodyReader) keys() []object.KeyRef {
 	keys := make([]object.KeyRef, r.Count(2, math.MaxInt))
 	for i := range keys {
-		keys[i] = r.key()
+		keys[i] = r.Key()
 	}
 	return keys
 }

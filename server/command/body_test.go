@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/test/testseed"
 )
 
@@ -48,7 +49,7 @@ func TestBodyIsTheCommand(t *testing.T) {
 				continue
 			}
 			c := invocation(0, args)
-			again, err := command.NewDecoder(there.table).ParseBody(0, tagSlot, c.AppendBody(nil))
+			again, err := corecmd.NewDecoder(there.table).ParseBody(0, tagSlot, c.AppendBody(nil))
 			if err != nil {
 				t.Fatalf("%q: %v", args, err)
 			}
@@ -78,7 +79,7 @@ func TestBodyOfMultiAndWatch(t *testing.T) {
 	keys := []object.KeyRef{ref("{t}k"), ref("{t}no")}
 	pass := func(body []byte) resp.Value {
 		t.Helper()
-		op, err := command.NewDecoder(s.table).ParseBody(0, tagSlot, body)
+		op, err := corecmd.NewDecoder(s.table).ParseBody(0, tagSlot, body)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,7 +107,7 @@ func TestBodyOfMultiAndWatch(t *testing.T) {
 }
 
 func TestBodyRefused(t *testing.T) {
-	table := command.NewTable(command.DefaultLimits())
+	table := corecmd.NewTable(command.DefaultLimits())
 	set := invocation(0, byteArgs([]string{"SET", "{t}k", "v"}))
 	good := set.AppendBody(nil)
 	other := invocation(0, byteArgs([]string{"MSET", "{t}k", "v", "other", "v"}))
@@ -123,12 +124,12 @@ func TestBodyRefused(t *testing.T) {
 		"unknown options": append([]byte{1, 7, 128}, good[1:]...), "unknown admission": append([]byte{1, 7, 3}, good[1:]...),
 		"count of what is not there": {1, 2, 0xff, 0xff, 0xff, 0xff, 0x0f},
 	} {
-		if op, err := command.NewDecoder(table).ParseBody(0, tagSlot, body); !errors.Is(err, command.ErrBody) || op != nil {
+		if op, err := corecmd.NewDecoder(table).ParseBody(0, tagSlot, body); !errors.Is(err, command.ErrBody) || op != nil {
 			t.Errorf("%s: %v, %v", name, op, err)
 		}
 	}
 	for n := range good {
-		if _, err := command.NewDecoder(table).ParseBody(0, tagSlot, good[:n]); err == nil {
+		if _, err := corecmd.NewDecoder(table).ParseBody(0, tagSlot, good[:n]); err == nil {
 			t.Errorf("the first %d bytes are taken", n)
 		}
 	}
@@ -145,9 +146,9 @@ func FuzzParseBody(f *testing.F) {
 			f.Add(command.AppendMultiBody(nil, []command.Invocation{i, i}, []command.Watched{{Key: ref("{t}k")}}))
 		}
 	}
-	table := command.NewTable(command.Limits{MaxString: 1 << 16})
+	table := corecmd.NewTable(command.Limits{MaxString: 1 << 16})
 	f.Fuzz(func(t *testing.T, body []byte) {
-		op, err := command.NewDecoder(table).ParseBody(0, tagSlot, body)
+		op, err := corecmd.NewDecoder(table).ParseBody(0, tagSlot, body)
 		if err != nil {
 			return
 		}

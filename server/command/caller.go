@@ -347,7 +347,7 @@ func (c *Caller) selectDB(arg []byte) resp.Value {
 // publish keeps a message until the script is done.
 func (c *Caller) publish(shard bool, channel, payload []byte) resp.Value {
 	services := c.opt.Services
-	c.hold(changeCost + len(channel) + len(payload))
+	c.hold(ChangeCost + len(channel) + len(payload))
 	m := &Message{shard, channel, payload}
 	c.after = append(c.after, effect{func() { services.Publish(m.Shard, m.Channel, m.Payload) }, m})
 	if services.Receivers == nil {

@@ -105,13 +105,13 @@ func await[T any](s *Steps, db uint8, ask func() (T, resp.Error)) (result T) {
 func (c *clusterKeys) scan(q keyQuery, fn func(name []byte, t object.Type)) (uint64, error) {
 	page, known := c.page(q), &c.s.p.union
 	c.s.p.listed += len(page.Keys)
-	for _, key := range known.keys[c.touched.len:] {
+	for _, key := range known.Keys[c.touched.len:] {
 		c.touched.add(c.touched.len, key.DB, c.cursor(key))
 	}
 	var read []object.KeyRef
 	for i := range c.touched.between(q.db, q.cursor, page.Next) {
-		if q.matches(known.keys[i].Name) {
-			read = append(read, known.keys[i])
+		if q.matches(known.Keys[i].Name) {
+			read = append(read, known.Keys[i])
 		}
 	}
 	keys := make([]ListedKey, 0, len(page.Keys))
@@ -125,7 +125,7 @@ func (c *clusterKeys) scan(q keyQuery, fn func(name []byte, t object.Type)) (uin
 			keys = append(keys, k)
 		}
 	}
-	for some := range slices.Chunk(read, scanChunk) {
+	for some := range slices.Chunk(read, ScanChunk) {
 		keys = c.appendExisting(keys, some)
 	}
 	if len(read) > 0 {
@@ -158,9 +158,9 @@ func (c *clusterKeys) page(q keyQuery) KeyPage {
 	if !ok {
 		count := max(q.count, c.ahead)
 		page = await(c.s, q.db, func() (KeyPage, resp.Error) { return c.lister.Page(q.db, q.pattern, q.cursor, count) })
-		c.ahead = min(2*count, scanChunk)
+		c.ahead = min(2*count, ScanChunk)
 		for _, k := range page.Keys {
-			c.bytes += changeCost + len(k.Name)
+			c.bytes += ChangeCost + len(k.Name)
 		}
 		c.keep(name, page)
 	}
@@ -180,8 +180,8 @@ func (c *clusterKeys) keep(name pageName, page KeyPage) {
 		return
 	}
 	c.pages[name] = page
-	c.bytes += 2*changeCost + len(name.pattern)
-	c.s.checkLoad(c.bytes)
+	c.bytes += 2*ChangeCost + len(name.pattern)
+	c.s.CheckLoad(c.bytes)
 }
 
 // appendExisting reads keys as a command of the script would, and appends the keys that exist.

@@ -18,7 +18,7 @@ type Op interface {
 	// The remaining methods are called on Inner(op), so a wrapper need not pass them on.
 
 	// Lookups returns the keys that the latest evaluation found and missed; nil if the operation does not count them.
-	Lookups() *tally
+	Lookups() *Tally
 	// LongReply returns the description of the latest reply; nil if the reply was whole.
 	LongReply() *Long
 	// Traits returns the facts about the operation that its read set does not show.
@@ -37,7 +37,7 @@ type Traits struct {
 	Searches, NeverSearches bool
 	// Overwrites names the fields that the operation replaces, and Until is the expiry that it sets, or nil: see Repeat.
 	Overwrites Overwrite
-	Until      *deadline
+	Until      *Deadline
 }
 
 // Defaults has the methods of Op that most operations do not need. Embed it as the first field, where it takes no memory.
@@ -47,7 +47,7 @@ type Defaults struct{}
 func (Defaults) Events() []Event { return nil }
 
 // Lookups returns no tally.
-func (Defaults) Lookups() *tally { return nil }
+func (Defaults) Lookups() *Tally { return nil }
 
 // LongReply returns no description.
 func (Defaults) LongReply() *Long { return nil }

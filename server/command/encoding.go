@@ -21,18 +21,18 @@ type PackLimit struct {
 
 // The defaults of Redis 7.0.
 const (
-	packedMax     = 512 // hash-max-listpack-entries and set-max-intset-entries
+	PackedMax     = 512 // hash-max-listpack-entries and set-max-intset-entries
 	packedMaxZSet = 128 // zset-max-listpack-entries
 	packedMaxLen  = 64  // hash-max-listpack-value and zset-max-listpack-value
 )
 
 // DefaultEncodings are those of Redis 7.0.
 func DefaultEncodings() Encodings {
-	return Encodings{Hash: PackLimit{packedMax, packedMaxLen}, SortedSet: PackLimit{packedMaxZSet, packedMaxLen}, IntSetEntries: packedMax}
+	return Encodings{Hash: PackLimit{PackedMax, packedMaxLen}, SortedSet: PackLimit{packedMaxZSet, packedMaxLen}, IntSetEntries: PackedMax}
 }
 
-// packLimit returns the present limit of a type; false if the type has none.
-func (l Limits) packLimit(t object.Type) (PackLimit, bool) {
+// PackLimit returns the present limit of a type; false if the type has none.
+func (l Limits) PackLimit(t object.Type) (PackLimit, bool) {
 	e := DefaultEncodings()
 	if l.Encodings != nil {
 		e = l.Encodings()
@@ -48,13 +48,13 @@ func (l Limits) packLimit(t object.Type) (PackLimit, bool) {
 	return PackLimit{}, false
 }
 
-func (p PackLimit) packs(all []element) bool {
-	return len(all) <= p.Entries && !slices.ContainsFunc(all, func(e element) bool {
-		return int64(max(len(e.name), len(e.value))) > p.Bytes
+func (p PackLimit) Packs(all []Element) bool {
+	return len(all) <= p.Entries && !slices.ContainsFunc(all, func(e Element) bool {
+		return int64(max(len(e.Name), len(e.Value))) > p.Bytes
 	})
 }
 
-// mayPack reports whether a collection that is too long to be loaded by default is within a raised limit.
-func (p PackLimit) mayPack(k *object.KeyState) bool {
-	return p.Entries > packedMax && k.Alive() <= p.Entries
+// MayPack reports whether a collection that is too long to be loaded by default is within a raised limit.
+func (p PackLimit) MayPack(k *object.KeyState) bool {
+	return p.Entries > PackedMax && k.Alive() <= p.Entries
 }

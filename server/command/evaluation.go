@@ -92,7 +92,7 @@ func (x *evaluation) run(op Op, reads *object.ReadSet, tick int, random uint64) 
 		}
 		for _, e := range pages { // a string may be far longer than its pages
 			_, n := object.PagedLen(&x.keys[x.place[e.Key]].View()[0])
-			x.checkLoad(n)
+			x.CheckLoad(n)
 		}
 		reply, had := x.eval(op), len(pages)
 		x.m.Budget.Take(len(reply.Str) + len(reply.Elems)*replyCost + len(x.own.Changes)*draftCost)
@@ -139,7 +139,7 @@ func (x *evaluation) loadStrings(lacking []object.ElementRef) ([]object.ElementR
 	if len(x.wanted.Elements) == 0 {
 		return pages, nil
 	}
-	x.checkLoad(size)
+	x.CheckLoad(size)
 	return pages, x.load()
 }
 
@@ -207,7 +207,7 @@ func (x *evaluation) show(reads *object.ReadSet, now object.HLC) error {
 	for loads := 0; ; loads++ {
 		x.wanted.Elements = x.wanted.Elements[:0]
 		x.needKnown(reads)
-		if len(x.wanted.Elements) == 0 && len(x.reads.union.keys) == len(x.keys) {
+		if len(x.wanted.Elements) == 0 && len(x.reads.union.Keys) == len(x.keys) {
 			for _, i := range x.place {
 				x.keys[i].Look(now)
 				x.countLoaded(x.keys[i])
@@ -319,7 +319,7 @@ func (x *evaluation) need(e object.ElementRef) {
 	}
 	t := &x.reads.touched[e.Key]
 	if t.cost >= manyReads && e.Key < len(x.keys) {
-		if k := &x.v.Keys[e.Key]; k.LiveOnly || k.Alive() <= x.worthReading(t) && x.mayLoad(wholeSize(k)) {
+		if k := &x.v.Keys[e.Key]; k.LiveOnly || k.Alive() <= x.worthReading(t) && x.mayLoad(WholeSize(k)) {
 			e = object.ElementRef{Key: e.Key}
 		}
 	}
@@ -372,10 +372,10 @@ func (x *evaluation) load() error {
 	size := 0
 	for i := range x.wanted.Elements {
 		if e := &x.wanted.Elements[i]; e.Whole() && e.Key < len(x.keys) && !x.v.Keys[e.Key].AllElements {
-			size += wholeSize(&x.v.Keys[e.Key])
+			size += WholeSize(&x.v.Keys[e.Key])
 		}
 	}
-	x.checkLoad(size)
+	x.CheckLoad(size)
 	known := len(x.keys)
 	if err := x.loadWanted(); err != nil {
 		return err
@@ -405,7 +405,7 @@ func (x *evaluation) loadWanted() error {
 			k.Elements, k.Runs = k.Elements[:0], k.Runs[:0]
 		}
 	}
-	x.wanted.Keys = x.reads.union.keys
+	x.wanted.Keys = x.reads.union.Keys
 	return x.fetch(&x.wanted)
 }
 
@@ -434,7 +434,7 @@ func (x *evaluation) fetch(reads *object.ReadSet) error {
 
 // reopen makes the draft of a key again, from its whole footprint and the changes so far.
 func (x *evaluation) reopen(key int) error {
-	all := object.ReadSet{Keys: x.reads.union.keys}
+	all := object.ReadSet{Keys: x.reads.union.Keys}
 	for _, e := range x.reads.readSet().Elements {
 		if e.Key == key {
 			all.Elements = append(all.Elements, e)

@@ -78,30 +78,30 @@ func (b *Batch) AddEvents(to *outbox.Events) {
 
 // notesFormerState reports whether the events of a write depend on its keys, even if the write is blind.
 func notesFormerState(op Op) bool {
-	n, ok := admit(op).(*noting)
-	return ok && n.wanted&(EventExpired|EventNew) != 0
+	n, ok := admit(op).(*Noting)
+	return ok && n.Wanted&(EventExpired|EventNew) != 0
 }
 
-// noting notes the events of one write.
-type noting struct {
+// Noting notes the events of one write.
+type Noting struct {
 	Op
-	notify notifier
-	class  EventClass
-	wanted EventClass
+	Notify Notifier
+	Class  EventClass
+	Wanted EventClass
 	counts bool // see mayEndUnseen
 	events []Event
 }
 
-// notifier adds the events of a write to o, in the order in which Redis has them. ts says what the write did to each of its keys.
-type notifier func(o *noting, ts []touch)
+// Notifier adds the events of a write to o, in the order in which Redis has them. ts says what the write did to each of its keys.
+type Notifier func(o *Noting, ts []Touch)
 
 // noteEvents makes the operations of a command note their events, while wanted returns any class.
 func (c *Command) noteEvents(wanted func() EventClass) Parser {
 	parse := c.Parse
 	class, write := classOf(c.Facts), c.Facts.Is(resp.Write)
-	notify := c.notify
+	notify := c.Notify
 	if notify == nil {
-		notify = notifyAs(c.Name)
+		notify = NotifyAs(c.Name)
 	}
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		classes := wanted()
@@ -113,25 +113,25 @@ func (c *Command) noteEvents(wanted func() EventClass) Parser {
 		case op == nil || programOf(op) != nil: // which tells what it runs
 			return op, reply
 		case write:
-			return &noting{Op: op, notify: notify, class: class, wanted: classes}, reply
+			return &Noting{Op: op, Notify: notify, Class: class, Wanted: classes}, reply
 		case classes&EventMiss != 0:
-			return &missing{Op: op}, reply
+			return &Missing{Op: op}, reply
 		}
 		return op, reply
 	}
 }
 
-// missing notes the keys that a read did not find.
-type missing struct {
+// Missing notes the keys that a read did not find.
+type Missing struct {
 	Op
 	events []Event
 }
 
 // Events implements Op.
-func (o *missing) Events() []Event { return o.events }
+func (o *Missing) Events() []Event { return o.events }
 
 // Eval implements Op.
-func (o *missing) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *Missing) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	o.events = o.events[:0]
 	for i, key := range o.Reads().Keys {
 		if !v.Keys[i].Exists() {
@@ -162,10 +162,10 @@ func classOf(c *resp.Command) EventClass {
 }
 
 // Events implements Op.
-func (o *noting) Events() []Event { return o.events }
+func (o *Noting) Events() []Event { return o.events }
 
 // Eval implements Op. It works out the state of the keys after the changes, since Redis tells of keys that appear and vanish.
-func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *Noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	o.events = o.events[:0]
 	first := len(m.Changes)
 	reply := o.Op.Eval(in, v, m)
@@ -173,7 +173,7 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 		return reply
 	}
 	keys := o.Reads().Keys
-	touched := make([]touch, len(keys))
+	touched := make([]Touch, len(keys))
 	known := len(v.Keys) == len(keys) // a write without looking may have no view
 	for j := first; j < len(m.Changes); j++ {
 		touched[m.Changes[j].Key].note(&m.Changes[j])
@@ -182,14 +182,14 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	for i := range touched {
 		t := &touched[i]
 		if t.key = keys[i]; known {
-			t.known, t.before, t.expired = true, v.Keys[i].Exists(), v.Keys[i].HidesExpired()
+			t.known, t.Before, t.Expired = true, v.Keys[i].Exists(), v.Keys[i].HidesExpired()
 		}
-		t.after = (t.before || t.changed) && !t.deleted
-		if t.expired && t.changed {
-			if o.wanted&EventExpired != 0 {
+		t.After = (t.Before || t.Changed) && !t.Deleted
+		if t.Expired && t.Changed {
+			if o.Wanted&EventExpired != 0 {
 				o.events = append(o.events, Event{Class: EventExpired, Name: "expired", Key: t.key, value: outbox.LastValue(in, t.key, &v.Keys[i])})
 			}
-			if !t.expires && !t.persists && !t.deleted { // the sweep would report the expiry again; what it hides stays hidden
+			if !t.Expires && !t.Persists && !t.Deleted { // the sweep would report the expiry again; what it hides stays hidden
 				ends = append(ends, object.Change{Key: i, SetExpiry: true})
 			}
 		}
@@ -203,12 +203,12 @@ func (o *noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 		m.ReadMore()
 		return resp.Value{}
 	}
-	o.notify(o, touched)
+	o.Notify(o, touched)
 	return reply
 }
 
 // Reads implements Op.
-func (o *noting) Reads() object.ReadSet {
+func (o *Noting) Reads() object.ReadSet {
 	reads := o.Op.Reads()
 	if o.counts {
 		reads.Elements = append(slices.Clip(reads.Elements), object.ElementRef{Count: true})
@@ -218,16 +218,16 @@ func (o *noting) Reads() object.ReadSet {
 
 // mayEndUnseen reports whether only expired fields may be left of a small hash. A standalone node then drops the hash when it stores the
 // write, so no sweep would report its end.
-func (t *touch) mayEndUnseen() bool {
-	return t.fieldDropped && t.after && t.state != nil && t.state.Stale() && t.state.Count(object.SubHashField) <= draft.WalkAlong
+func (t *Touch) mayEndUnseen() bool {
+	return t.FieldDropped && t.After && t.state != nil && t.state.Stale() && t.state.Count(object.SubHashField) <= draft.WalkAlong
 }
 
 // rehearse applies changes to copies of the keys whose outcome depends on their state. It sets after and altered.
-func rehearse(touched []touch, v *object.View, changes []object.Change, stamp object.Stamp) {
+func rehearse(touched []Touch, v *object.View, changes []object.Change, stamp object.Stamp) {
 	stateOf := func(key int) *object.KeyState {
 		t := &touched[key]
 		if t.partial && t.state == nil {
-			t.state, t.altered = new(v.Keys[key]), false
+			t.state, t.Altered = new(v.Keys[key]), false
 			t.state.Elements = slices.Clone(t.state.Elements)
 		}
 		return t.state
@@ -238,96 +238,96 @@ func rehearse(touched []touch, v *object.View, changes []object.Change, stamp ob
 		if k == nil {
 			continue
 		}
-		if (c.SetElement || c.Add && len(c.Sub) > 0) && !t.altered {
+		if (c.SetElement || c.Add && len(c.Sub) > 0) && !t.Altered {
 			old, had := k.Element(c.Sub)
-			t.altered = !had || c.Add && c.Int != 0 || c.SetElement && !bytes.Equal(old, c.Bytes)
+			t.Altered = !had || c.Add && c.Int != 0 || c.SetElement && !bytes.Equal(old, c.Bytes)
 		}
 		k.Apply(&c, stamp)
 	}
 	for i := range touched {
 		if t := &touched[i]; t.state != nil {
-			t.after = t.state.Exists()
+			t.After = t.state.Exists()
 		}
 	}
 }
 
-// touch is what an operation did to one key.
-type touch struct {
+// Touch is what an operation did to one key.
+type Touch struct {
 	key           object.KeyRef
 	known         bool // before, after and expired are
-	before, after bool // the key exists
-	expired       bool // it had expired, and nobody has told yet
-	changed       bool
-	deleted       bool
-	altered       bool // an element is new, or has another value
-	expires       bool // it got an expiry
-	persists      bool // its expiry was removed
-	counted       bool // its counter was incremented
+	Before, After bool // the key exists
+	Expired       bool // it had expired, and nobody has told yet
+	Changed       bool
+	Deleted       bool
+	Altered       bool // an element is new, or has another value
+	Expires       bool // it got an expiry
+	Persists      bool // its expiry was removed
+	Counted       bool // its counter was incremented
 
 	// The last changed element got an expiry, lost its expiry, or was deleted.
-	fieldExpires, fieldPersists, fieldDropped bool
+	FieldExpires, FieldPersists, FieldDropped bool
 
 	partial bool             // a change neither writes a whole string nor deletes the key
 	state   *object.KeyState // see rehearse
 }
 
-func (t *touch) note(c *object.Change) {
+func (t *Touch) note(c *object.Change) {
 	whole := len(c.Sub) == 0 && (c.Clear == object.ClearAll || c.SetValue && c.Kind != object.ValueNone)
-	t.changed, t.partial = true, t.partial || !whole
+	t.Changed, t.partial = true, t.partial || !whole
 	if len(c.Sub) > 0 {
-		t.altered = t.altered || c.SetElement || c.Add
-		t.fieldExpires, t.fieldPersists, t.fieldDropped = c.SetExpiry && c.ExpireAt != 0, c.SetExpiry && c.ExpireAt == 0, c.DropElement
+		t.Altered = t.Altered || c.SetElement || c.Add
+		t.FieldExpires, t.FieldPersists, t.FieldDropped = c.SetExpiry && c.ExpireAt != 0, c.SetExpiry && c.ExpireAt == 0, c.DropElement
 		return
 	}
-	t.deleted = c.Clear == object.ClearAll
+	t.Deleted = c.Clear == object.ClearAll
 	if c.SetExpiry {
-		t.expires, t.persists = c.ExpireAt != 0, c.ExpireAt == 0
+		t.Expires, t.Persists = c.ExpireAt != 0, c.ExpireAt == 0
 	}
-	t.counted = t.counted || c.Add
+	t.Counted = t.Counted || c.Add
 }
 
-func (o *noting) add(class EventClass, name string, t *touch) {
-	if o.wanted&class != 0 {
+func (o *Noting) Add(class EventClass, name string, t *Touch) {
+	if o.Wanted&class != 0 {
 		o.events = append(o.events, Event{Class: class, Name: name, Key: t.key})
 	}
 }
 
-// appear tells that a key is new, before what the command did to it.
-func (o *noting) appear(t *touch) {
-	if t.known && !t.before && t.after {
-		o.add(EventNew, "new", t)
+// Appear tells that a key is new, before what the command did to it.
+func (o *Noting) Appear(t *Touch) {
+	if t.known && !t.Before && t.After {
+		o.Add(EventNew, "new", t)
 	}
 }
 
-// changed adds the usual events of each changed key. A write that deletes the key as a whole causes only del.
-func (o *noting) changed(name string, ts []touch) {
+// Changed adds the usual events of each changed key. A write that deletes the key as a whole causes only del.
+func (o *Noting) Changed(name string, ts []Touch) {
 	for i := range ts {
 		t := &ts[i]
-		if !t.changed {
+		if !t.Changed {
 			continue
 		}
-		o.appear(t)
-		if !t.deleted {
-			o.add(o.class, name, t)
+		o.Appear(t)
+		if !t.Deleted {
+			o.Add(o.Class, name, t)
 		}
-		if t.expires && !t.deleted {
-			o.add(EventGeneric, "expire", t)
+		if t.Expires && !t.Deleted {
+			o.Add(EventGeneric, "expire", t)
 		}
-		if t.deleted || !t.after {
-			o.add(EventGeneric, "del", t)
+		if t.Deleted || !t.After {
+			o.Add(EventGeneric, "del", t)
 		}
 	}
 }
 
-// notifyAs is the notifier of a command whose event always has the same name.
-func notifyAs(name string) notifier {
-	return func(o *noting, ts []touch) { o.changed(name, ts) }
+// NotifyAs is the notifier of a command whose event always has the same name.
+func NotifyAs(name string) Notifier {
+	return func(o *Noting, ts []Touch) { o.Changed(name, ts) }
 }
 
 // Events implements Op: those of all operations, in their order.
 func (t *Multi) Events() []Event {
 	var all []Event
-	for _, op := range t.ops {
+	for _, op := range t.Ops {
 		all = append(all, op.Events()...)
 	}
 	return all

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // eventsOf runs a line and returns the events of some classes that it tells of.
 func (s *store) eventsOf(line string, classes command.EventClass) string {
 	limits := command.DefaultLimits()
 	limits.Events = func() command.EventClass { return classes }
-	s.table = command.NewTable(limits)
+	s.table = corecmd.NewTable(limits)
 	op, _ := s.parse(byteArgs(words(line)))
 	s.run(op)
 	var told []string
@@ -59,7 +60,7 @@ func TestHitsWithEvents(t *testing.T) {
 	s.do("SADD", "s", "m")
 	limits := command.DefaultLimits()
 	limits.Events = func() command.EventClass { return command.EventSet | command.EventMiss }
-	s.table = command.NewTable(limits)
+	s.table = corecmd.NewTable(limits)
 	for _, line := range []string{"SUNION s no s", "SUNIONSTORE to s no s", "MGET s no s"} {
 		args := byteArgs(words(line))
 		op, _ := s.parse(args)

@@ -23,7 +23,7 @@ func (c *Invocation) Expiries() int {
 	default:
 		return 0
 	}
-	setsExpiry := func(arg []byte) bool { return deadlineWord(arg) != noDeadline }
+	setsExpiry := func(arg []byte) bool { return DeadlineWord(arg) != NoDeadline }
 	if options > 0 && options <= len(c.Args) && !slices.ContainsFunc(c.Args[options:], setsExpiry) {
 		return 0
 	}

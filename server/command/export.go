@@ -20,7 +20,7 @@ import (
 //
 // Numbers without a width are uvarints, and bytes are as in a body.
 type Export struct {
-	oneKey
+	OneKey
 	runs []object.Run
 }
 
@@ -52,12 +52,12 @@ type Row struct {
 
 // NewExport returns the operation. The runs have only From, To, Most and Last, each lies within one type byte, and they do not overlap.
 func NewExport(key object.KeyRef, runs []object.Run) *Export {
-	return &Export{oneKey: onKey(key.Name, key.DB), runs: runs}
+	return &Export{OneKey: OnKey(key.Name, key.DB), runs: runs}
 }
 
 // Reads implements Op.
 func (o *Export) Reads() object.ReadSet {
-	reads := object.ReadSet{Keys: o.keys[:], Strings: true}
+	reads := object.ReadSet{Keys: o.Keys[:], Strings: true}
 	for i := range o.runs {
 		reads.Elements = append(reads.Elements, object.ElementRef{Run: &o.runs[i]})
 	}
@@ -94,7 +94,7 @@ func (o *Export) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.
 			return resp.Error("ERR the elements of an export were not loaded").Value()
 		}
 		run := exportRun(k, &o.runs[i], &seen)
-		page = appendBytes(appendBytes(page, run.Next), run.Rows)
+		page = AppendBytes(AppendBytes(page, run.Next), run.Rows)
 	}
 	return resp.Bulk(page)
 }
@@ -133,7 +133,7 @@ func exportRun(k *object.KeyState, r, seen *object.Run) (out PageRun) {
 			}
 			break
 		}
-		out.Rows = binary.AppendUvarint(appendBytes(appendBytes(out.Rows, sub), value), uint64(k.ElementExpiry(sub)))
+		out.Rows = binary.AppendUvarint(AppendBytes(AppendBytes(out.Rows, sub), value), uint64(k.ElementExpiry(sub)))
 	}
 	return out
 }
@@ -187,8 +187,8 @@ func (s Section) Rows(yield func(Section, Row) bool) {
 	}
 }
 
-// through returns the section that goes on to the end of a later one.
-func (s Section) through(later Section) Section {
+// Through returns the section that goes on to the end of a later one.
+func (s Section) Through(later Section) Section {
 	if s.From < s.To {
 		later.From = s.From
 	}
@@ -212,20 +212,20 @@ func Kinds(t object.Type) (first, end byte) {
 
 // AppendBody appends the operation as ParseBody reads it.
 func (o *Export) AppendBody(dst []byte) []byte {
-	dst = binary.AppendUvarint(appendKey(append(dst, bodyVersion, bodyExport), o.keys[0]), uint64(len(o.runs)))
+	dst = binary.AppendUvarint(AppendKey(append(dst, BodyVersion, bodyExport), o.Keys[0]), uint64(len(o.runs)))
 	for _, r := range o.runs {
 		var last byte
 		if r.Last {
 			last = 1
 		}
-		dst = append(binary.AppendUvarint(appendBytes(appendBytes(dst, r.From), r.To), uint64(r.Most)), last)
+		dst = append(binary.AppendUvarint(AppendBytes(AppendBytes(dst, r.From), r.To), uint64(r.Most)), last)
 	}
 	return dst
 }
 
-func (r *bodyReader) export() Op {
+func (r *BodyReader) export() Op {
 	const mostRuns = 2 // one for each kind of a type
-	key := r.key()
+	key := r.Key()
 	runs := make([]object.Run, r.Count(6, mostRuns))
 	for i := range runs {
 		run := object.Run{From: r.Bytes(), To: r.Bytes(), Most: int(r.Uvarint(math.MaxInt32)), Last: r.Uint8() == 1}

@@ -12,7 +12,7 @@ import (
 // footprint is what a transaction or a script is known to read. It only grows, so an operation that runs again finds in its view all that
 // it has lacked before, and on a ring the replicas are asked about all of it.
 type footprint struct {
-	union    union
+	union    Union
 	touched  []touched // by key
 	elements []object.ElementRef
 	named    map[namedElement]struct{} // only once there are many elements
@@ -60,11 +60,11 @@ const (
 )
 
 // init is called once, when f is where it will stay.
-func (f *footprint) init() { f.union.keys, f.touched = f.oneKey[:0], f.oneTouched[:0] }
+func (f *footprint) init() { f.union.Keys, f.touched = f.oneKey[:0], f.oneTouched[:0] }
 
 // touch adds a key, and returns its index.
 func (f *footprint) touch(k object.KeyRef) int32 {
-	i := f.union.add(k)
+	i := f.union.Add(k)
 	if int(i) == len(f.touched) {
 		f.touched = append(f.touched, touched{})
 	}
@@ -84,7 +84,7 @@ func (f *footprint) readSet() object.ReadSet {
 		slices.SortFunc(f.elements[others:], func(a, b object.ElementRef) int { return cmp.Or(a.Key-b.Key, bytes.Compare(a.Sub, b.Sub)) })
 		f.sorted = len(f.elements)
 	}
-	return object.ReadSet{Keys: f.union.keys, Elements: f.elements}
+	return object.ReadSet{Keys: f.union.Keys, Elements: f.elements}
 }
 
 // has reports whether a single element, a count or a whole key is read already. It never says so of a run or a sample, unless the key is read whole.
@@ -177,9 +177,9 @@ func (f *footprint) look(reads *object.ReadSet, place []int32) {
 // these alone. That is not enough for a key that another command looks at as a whole, as EXISTS does.
 func (t *touched) lacksCount() bool { return t.asWhole && t.cost > 0 && !t.counted && !t.whole }
 
-// union is a list of keys without equals, in the order of their first mention.
-type union struct {
-	keys []object.KeyRef
+// Union is a list of keys without equals, in the order of their first mention.
+type Union struct {
+	Keys []object.KeyRef
 	seen map[unionKey]int32 // only once there are many
 }
 
@@ -188,32 +188,32 @@ type unionKey struct {
 	name string
 }
 
-// add returns the index of k in keys, which it joins unless it is there.
-func (u *union) add(k object.KeyRef) int32 {
+// Add returns the index of k in keys, which it joins unless it is there.
+func (u *Union) Add(k object.KeyRef) int32 {
 	if i, ok := u.find(k); ok {
 		return i
 	}
-	i := int32(len(u.keys))
-	u.keys = append(u.keys, k)
+	i := int32(len(u.Keys))
+	u.Keys = append(u.Keys, k)
 	switch {
 	case u.seen != nil:
 		u.seen[unionKey{k.DB, string(k.Name)}] = i
-	case len(u.keys) > fewKeys:
+	case len(u.Keys) > fewKeys:
 		u.seen = make(map[unionKey]int32)
-		for j := range u.keys {
-			u.seen[unionKey{u.keys[j].DB, string(u.keys[j].Name)}] = int32(j)
+		for j := range u.Keys {
+			u.seen[unionKey{u.Keys[j].DB, string(u.Keys[j].Name)}] = int32(j)
 		}
 	}
 	return i
 }
 
-func (u *union) find(k object.KeyRef) (int32, bool) {
+func (u *Union) find(k object.KeyRef) (int32, bool) {
 	if u.seen != nil {
 		i, ok := u.seen[unionKey{k.DB, string(k.Name)}]
 		return i, ok
 	}
-	for i := range u.keys {
-		if u.keys[i].DB == k.DB && bytes.Equal(u.keys[i].Name, k.Name) {
+	for i := range u.Keys {
+		if u.Keys[i].DB == k.DB && bytes.Equal(u.Keys[i].Name, k.Name) {
 			return int32(i), true
 		}
 	}

@@ -60,7 +60,7 @@ func (c *Command) refuseWhenFull(l *Limits) Parser {
 	}
 	return func(args [][]byte, db uint8) (Op, resp.Value) {
 		op, reply := parse(args, db)
-		if op != nil && l.Full() && (!ofGroup || !l.feedDB().Has(db)) {
+		if op != nil && l.Full() && (!ofGroup || !l.FeedDatabase().Has(db)) {
 			return overLimit{op}, reply
 		}
 		return op, reply
@@ -71,11 +71,11 @@ func (t *Multi) setAdmission(a Admission) {
 	t.exec = a != AdmitEach
 	switch a {
 	case AdmitWhole:
-		t.refused = slices.ContainsFunc(t.ops, OverLimit)
+		t.refused = slices.ContainsFunc(t.Ops, OverLimit)
 	case Admitted:
 		t.refused = false
-		for i, op := range t.ops {
-			t.ops[i] = admit(op)
+		for i, op := range t.Ops {
+			t.Ops[i] = admit(op)
 		}
 	}
 }

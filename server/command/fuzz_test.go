@@ -8,6 +8,7 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // FuzzParse runs any command with any arguments, separated by newlines, against a few keys: nothing panics, and an
@@ -25,7 +26,7 @@ func FuzzParse(f *testing.F) {
 		args := bytes.Split([]byte(name), []byte("|"))
 		args = append(args, bytes.Split(rest, []byte("\n"))...)
 		s := newStore(t)
-		s.table = command.NewTable(command.Limits{MaxString: 1 << 16})
+		s.table = corecmd.NewTable(command.Limits{MaxString: 1 << 16})
 		s.do("MSET", "a", "1", "b", "text")
 		s.do("HSET", "c", "f", "1", "g", "text")
 		s.do("SADD", "d", "f", "1")
@@ -41,7 +42,7 @@ func FuzzParse(f *testing.F) {
 
 func parserNames() []string {
 	var names []string
-	for name := range command.NewTable(command.DefaultLimits()) {
+	for name := range corecmd.NewTable(command.DefaultLimits()) {
 		names = append(names, name)
 	}
 	slices.Sort(names)

@@ -6,12 +6,12 @@ import "github.com/rondokv/rondo/datatype/object"
 // script-max-memory. Rows have a higher limit, since a script may well count or delete more data than it could hold as Lua values.
 
 const (
-	// changeCost is what a change, a message or a loaded element counts beside its bytes.
-	changeCost = 48
+	// ChangeCost is what a change, a message or a loaded element counts beside its bytes.
+	ChangeCost = 48
 	// replyCost and draftCost are the memory of an element of a reply, and of a change that a draft has taken: see object.Budget.
 	replyCost, draftCost = 64, 600
-	// keyCost is what a loaded key counts beside its bytes.
-	keyCost = 1024
+	// KeyCost is what a loaded key counts beside its bytes.
+	KeyCost = 1024
 	// loadFactor is how many times script-max-memory a script may load.
 	loadFactor = 8
 	// largeValue is the length from which a pending value is freed when the script overwrites or deletes it.
@@ -41,16 +41,16 @@ func (m *memory) checkSize(n int) {
 	}
 }
 
-// checkLoad ends the running script if it may not load n more bytes.
-func (m *memory) checkLoad(n int) { m.checkSize((m.loaded + n) / loadFactor) }
+// CheckLoad ends the running script if it may not load n more bytes.
+func (m *memory) CheckLoad(n int) { m.checkSize((m.loaded + n) / loadFactor) }
 
 // mayLoad reports whether checkLoad would pass.
 func (m *memory) mayLoad(n int) bool {
 	return m.limiter == nil || (m.loaded+n)/loadFactor <= m.limiter.MaxMemory()
 }
 
-// wholeSize returns the bytes of all elements of a key.
-func wholeSize(k *object.KeyState) int { return int(k.Row.Size(k.Database).Bytes) }
+// WholeSize returns the bytes of all elements of a key.
+func WholeSize(k *object.KeyState) int { return int(k.Row.Size(k.Database).Bytes) }
 
 // rowBytes returns the bytes of the values in a key row.
 func rowBytes(row *object.KeyRow) int {
@@ -69,12 +69,12 @@ func (m *memory) countLoaded(k *draftKey) {
 		return
 	}
 	if k.rowBytes == 0 {
-		k.rowBytes = keyCost + rowBytes(&k.State().Row)
+		k.rowBytes = KeyCost + rowBytes(&k.State().Row)
 	}
 	elements, bytes := k.Loaded()
-	n := k.rowBytes + elements*changeCost + bytes
+	n := k.rowBytes + elements*ChangeCost + bytes
 	m.loaded, k.counted = m.loaded+n-k.counted, n
-	m.checkLoad(0)
+	m.CheckLoad(0)
 }
 
 // checkStopped ends the running script if it was killed or has run too long.
@@ -141,10 +141,10 @@ func (m *memory) holdLast(d *values, changes []object.Change) {
 		d.large[string(c.Sub)] = last
 	}
 	if m.limiter != nil {
-		m.hold(changeCost + len(c.Sub) + len(c.Bytes))
+		m.hold(ChangeCost + len(c.Sub) + len(c.Bytes))
 		if c.Bulk != nil { // it usually shares its bytes with a loaded key
 			m.loaded += c.Bulk.Size().Bytes
-			m.checkLoad(0)
+			m.CheckLoad(0)
 		}
 	}
 }

@@ -21,18 +21,18 @@ const (
 	HitSeen                     // STRLEN: the reply does not tell, so the operation must have a tally
 )
 
-// tally is how many keys an operation looked up, for Found. Its Eval fills it, since a reply does not tell everything: an empty string
+// Tally is how many keys an operation looked up, for Found. Its Eval fills it, since a reply does not tell everything: an empty string
 // may stand for a missing key, and MGET answers nil for a hash.
-type tally struct {
+type Tally struct {
 	noted        bool // another node may have run the operation: then nothing was
 	hits, misses int64
 }
 
 // Lookups returns the tally itself. An operation embeds it at a lesser depth than Defaults.
-func (t *tally) Lookups() *tally { return t }
+func (t *Tally) Lookups() *Tally { return t }
 
 // notedBy returns the tally that an operation has filled at this node, or nil. op may be nil.
-func notedBy(op Op) *tally {
+func notedBy(op Op) *Tally {
 	if op == nil {
 		return nil
 	}
@@ -42,10 +42,10 @@ func notedBy(op Op) *tally {
 	return nil
 }
 
-// beginLookups forgets an earlier evaluation.
-func (t *tally) beginLookups() { *t = tally{noted: true} }
+// BeginLookups forgets an earlier evaluation.
+func (t *Tally) BeginLookups() { *t = Tally{noted: true} }
 
-func (t *tally) addLookup(k *object.KeyState) {
+func (t *Tally) AddLookup(k *object.KeyState) {
 	if k.Exists() {
 		t.hits++
 	} else {
@@ -53,10 +53,10 @@ func (t *tally) addLookup(k *object.KeyState) {
 	}
 }
 
-// lookUp notes the only key of an operation.
-func (t *tally) lookUp(k *object.KeyState) {
-	t.beginLookups()
-	t.addLookup(k)
+// LookUp notes the only key of an operation.
+func (t *Tally) LookUp(k *object.KeyState) {
+	t.BeginLookups()
+	t.AddLookup(k)
 }
 
 // Found tells how many keys a command found and missed. op is nil where the command ran in parts.

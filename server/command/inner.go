@@ -4,9 +4,9 @@ package command
 func Inner(op Op) Op {
 	for {
 		switch o := op.(type) {
-		case *noting:
+		case *Noting:
 			op = o.Op
-		case *missing:
+		case *Missing:
 			op = o.Op
 		case overLimit:
 			op = o.Op

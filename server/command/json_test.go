@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 const jsonSample = `{"s":"é","n":1,"t":true,"a":[1,2.0,[3]],"o":{"n":1.5,"a":[]},"z":null}`
@@ -194,7 +195,7 @@ func TestJSONOverwrites(t *testing.T) {
 		"json.set j $ 1": true, "json.set j a['b'] 1": true, "json.set j $.a 1 NX": false, "json.set j $.a[0].b 1": false,
 		"json.set j $..a 1": false, "json.set j " + strings.Repeat(".a", 17) + " 1": false, "json.numincrby j $.a 1": false,
 	} {
-		if got := command.Overwrites(command.Invocation{Name: words(line)[0], Args: byteArgs(words(line))}); got != want {
+		if got := corecmd.Overwrites(command.Invocation{Name: words(line)[0], Args: byteArgs(words(line))}); got != want {
 			t.Errorf("%s overwrites: %v", line, got)
 		}
 	}

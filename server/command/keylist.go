@@ -5,77 +5,77 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// oneKey is the read set of an operation on one key. The array saves an allocation.
-type oneKey struct {
+// OneKey is the read set of an operation on one key. The array saves an allocation.
+type OneKey struct {
 	Defaults
-	keys [1]object.KeyRef
+	Keys [1]object.KeyRef
 }
 
-func onKey(name []byte, db uint8) oneKey {
-	return oneKey{keys: [1]object.KeyRef{{DB: db, Name: name}}}
+func OnKey(name []byte, db uint8) OneKey {
+	return OneKey{Keys: [1]object.KeyRef{{DB: db, Name: name}}}
 }
 
 // Reads implements Op.
-func (o *oneKey) Reads() object.ReadSet { return object.ReadSet{Keys: o.keys[:]} }
+func (o *OneKey) Reads() object.ReadSet { return object.ReadSet{Keys: o.Keys[:]} }
 
-// evalKey evaluates an operation on one key, which has index 0.
-type evalKey func(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value
+// EvalKey evaluates an operation on one key, which has index 0.
+type EvalKey func(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value
 
-// keyOp is an operation on one key that reads no element. Its arguments are bound in eval, which costs an allocation. So the most frequent
+// KeyOp is an operation on one key that reads no element. Its arguments are bound in eval, which costs an allocation. So the most frequent
 // commands have types of their own.
-type keyOp struct {
-	oneKey
-	tally
+type KeyOp struct {
+	OneKey
+	Tally
 	shows object.Type // eval is not called for a key of another type; TypeNone for any
-	heads bool        // see object.ReadSet.Heads
-	eval  evalKey
+	Heads bool        // see object.ReadSet.Heads
+	eval  EvalKey
 }
 
-func newKeyOp(t object.Type, name []byte, db uint8, eval evalKey) *keyOp {
-	return &keyOp{oneKey: onKey(name, db), shows: t, eval: eval}
+func NewKeyOp(t object.Type, name []byte, db uint8, eval EvalKey) *KeyOp {
+	return &KeyOp{OneKey: OnKey(name, db), shows: t, eval: eval}
 }
 
 // Reads implements Op.
-func (o *keyOp) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.keys[:], Strings: o.shows == object.TypeString, Heads: o.heads}
+func (o *KeyOp) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.Keys[:], Strings: o.shows == object.TypeString, Heads: o.Heads}
 }
 
 // Eval implements Op.
-func (o *keyOp) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *KeyOp) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
-	if err := o.look(k); err != "" {
+	if err := o.Look(k); err != "" {
 		return err.Value()
 	}
 	return o.eval(in, k, m)
 }
 
-// look notes the key, and returns WRONGTYPE if it shows another type than the operation is for.
-func (o *keyOp) look(k *object.KeyState) resp.Error {
-	o.lookUp(k)
-	return mismatch(k, o.shows)
+// Look notes the key, and returns WRONGTYPE if it shows another type than the operation is for.
+func (o *KeyOp) Look(k *object.KeyState) resp.Error {
+	o.LookUp(k)
+	return Mismatch(k, o.shows)
 }
 
-// keyList is the read set of an operation on several keys, no two equal however often an argument names one.
-type keyList struct {
+// KeyList is the read set of an operation on several keys, no two equal however often an argument names one.
+type KeyList struct {
 	Defaults
-	keys []object.KeyRef
+	Keys []object.KeyRef
 	// place[i] is the index in keys of the i-th argument that names a key; nil when they are in step.
 	place []int32
 	one   [1]object.KeyRef
 }
 
-// at returns the index in keys of the i-th argument that names a key.
-func (l *keyList) at(i int) int {
+// At returns the index in keys of the i-th argument that names a key.
+func (l *KeyList) At(i int) int {
 	if l.place == nil {
 		return i
 	}
 	return int(l.place[i])
 }
 
-// named returns how many arguments name a key.
-func (l *keyList) named() int {
+// Named returns how many arguments name a key.
+func (l *KeyList) Named() int {
 	if l.place == nil {
-		return len(l.keys)
+		return len(l.Keys)
 	}
 	return len(l.place)
 }
@@ -83,20 +83,20 @@ func (l *keyList) named() int {
 // fewKeys is up to how many keys comparing each with each beats a map.
 const fewKeys = 8
 
-// fill takes every step-th argument for a key. It is called once, when l is where it will stay.
-func (l *keyList) fill(args [][]byte, step int, db uint8) {
+// Fill takes every step-th argument for a key. It is called once, when l is where it will stay.
+func (l *KeyList) Fill(args [][]byte, step int, db uint8) {
 	n := (len(args) + step - 1) / step
 	if n == 1 {
 		l.one[0] = object.KeyRef{DB: db, Name: args[0]}
-		l.keys = l.one[:]
+		l.Keys = l.one[:]
 		return
 	}
-	u := union{keys: make([]object.KeyRef, 0, n)}
+	u := Union{Keys: make([]object.KeyRef, 0, n)}
 	if n > fewKeys {
 		u.seen = make(map[unionKey]int32, n)
 	}
 	for i := range n {
-		p := u.add(object.KeyRef{DB: db, Name: args[i*step]})
+		p := u.Add(object.KeyRef{DB: db, Name: args[i*step]})
 		if int(p) != i && l.place == nil {
 			l.place = make([]int32, i, n)
 			for j := range l.place {
@@ -107,8 +107,8 @@ func (l *keyList) fill(args [][]byte, step int, db uint8) {
 			l.place = append(l.place, p)
 		}
 	}
-	l.keys = u.keys
+	l.Keys = u.Keys
 }
 
 // Reads implements Op.
-func (l *keyList) Reads() object.ReadSet { return object.ReadSet{Keys: l.keys} }
+func (l *KeyList) Reads() object.ReadSet { return object.ReadSet{Keys: l.Keys} }

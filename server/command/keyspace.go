@@ -36,8 +36,8 @@ func (q *keyQuery) matches(name []byte) bool {
 	return q.pattern == nil || string(q.pattern) == "*" || resp.Match(q.pattern, name, false)
 }
 
-// scanChunk is how many keys are read between two checks of the script's time.
-const scanChunk = 1000
+// ScanChunk is how many keys are read between two checks of the script's time.
+const ScanChunk = 1000
 
 // Size returns what DBSIZE replies.
 func (k *Keyspace) Size(db uint8) (int64, error) {
@@ -53,8 +53,8 @@ func (k *Keyspace) Scan(db uint8, cursor uint64, count int, fn func(name []byte,
 
 // Match is Scan for the keys that match a pattern. A nil pattern matches all keys.
 func (k *Keyspace) Match(db uint8, pattern []byte, cursor uint64, count int, fn func(name []byte, t object.Type) (kept int)) (next uint64, err error) {
-	for size := 0; count > 0; count -= scanChunk {
-		cursor, err = k.page(keyQuery{db, pattern, cursor, min(count, scanChunk)}, func(name []byte, t object.Type) {
+	for size := 0; count > 0; count -= ScanChunk {
+		cursor, err = k.page(keyQuery{db, pattern, cursor, min(count, ScanChunk)}, func(name []byte, t object.Type) {
 			if t != object.TypeNone {
 				size += fn(name, t)
 			}
@@ -93,7 +93,7 @@ func (k *Keyspace) Random(db uint8) (name []byte, ok bool, err error) {
 // first returns the key of db with the least cursor from a cursor on.
 func (k *Keyspace) first(db uint8, cursor uint64) (name []byte, ok bool, err error) {
 	var least uint64
-	for count := 1; ; count = min(2*count, scanChunk) {
+	for count := 1; ; count = min(2*count, ScanChunk) {
 		cursor, err = k.Scan(db, cursor, count, func(found []byte, _ object.Type) int {
 			if at := k.source.cursor(object.KeyRef{DB: db, Name: found}); !ok || at < least {
 				name, ok, least = bytes.Clone(found), true, at
@@ -112,13 +112,13 @@ func (k *Keyspace) Flush(dbs object.DBSet) error {
 	for db := range dbs.All() {
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
 			var err error
-			cursor, err = k.page(keyQuery{db: db, cursor: cursor, count: scanChunk}, func(name []byte, _ object.Type) {
+			cursor, err = k.page(keyQuery{db: db, cursor: cursor, count: ScanChunk}, func(name []byte, _ object.Type) {
 				all = append(all, object.KeyRef{DB: db, Name: bytes.Clone(name)})
 			})
 			if err != nil {
 				return err
 			}
-			k.s.checkSize(len(all) * keyCost / loadFactor)
+			k.s.checkSize(len(all) * KeyCost / loadFactor)
 		}
 	}
 	k.s.Admit()
@@ -189,7 +189,7 @@ func (s *Steps) Pending() *[object.DBCount]KeyCounts {
 		if !known {
 			before, p.keys = countsOf(&s.v.Keys[i]), append(p.keys, i)
 		}
-		after, delta := countsOf(s.keys[i].State()), &p.delta[s.p.union.keys[i].DB]
+		after, delta := countsOf(s.keys[i].State()), &p.delta[s.p.union.Keys[i].DB]
 		delta.Keys += after.Keys - before.Keys
 		delta.Expires += after.Expires - before.Expires
 		p.counted[i] = after
@@ -230,7 +230,7 @@ func (l *lockedKeys) scan(q keyQuery, fn func(name []byte, t object.Type)) (next
 	s, known := l.s, &l.s.p.union
 	s.Pending()
 	for _, i := range s.pending.keys[l.written.len:] {
-		l.written.add(i, known.keys[i].DB, l.cursor(known.keys[i]))
+		l.written.add(i, known.Keys[i].DB, l.cursor(known.Keys[i]))
 	}
 	now := s.in.Stamp.Tick(s.tick).HLC
 	next, err = l.stored.Scan(q.db, q.cursor, q.count, now, func(name []byte, t object.Type) {
@@ -244,8 +244,8 @@ func (l *lockedKeys) scan(q keyQuery, fn func(name []byte, t object.Type)) (next
 	}
 	for i := range l.written.between(q.db, q.cursor, next) {
 		s.keys[i].Look(now)
-		if state := &s.keys[i].View()[0]; state.Row.Stored(state.Database) && q.matches(known.keys[i].Name) {
-			fn(known.keys[i].Name, state.Type())
+		if state := &s.keys[i].View()[0]; state.Row.Stored(state.Database) && q.matches(known.Keys[i].Name) {
+			fn(known.Keys[i].Name, state.Type())
 		}
 	}
 	return next, nil

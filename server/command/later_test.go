@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/test/testseed"
 )
 
@@ -160,7 +161,7 @@ func TestLCSAgainstRedis(t *testing.T) {
 
 func TestLCSLimit(t *testing.T) {
 	s := newStore(t)
-	s.table = command.NewTable(command.Limits{MaxString: 64})
+	s.table = corecmd.NewTable(command.Limits{MaxString: 64})
 	compare(t, `
 		MSET a xyz b wxyz
 		LCS a a -> $3 xyz

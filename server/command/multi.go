@@ -13,7 +13,7 @@ import (
 type Multi struct {
 	Defaults
 	footprint
-	ops     []Op
+	Ops     []Op
 	blind   bool
 	local   bool    // see object.ReadSet.Local
 	open    bool    // its commands read runs that depend on the commands before them
@@ -35,7 +35,7 @@ type Multi struct {
 // version is another by then nothing is done and the reply is the nil array. All keys, the watched ones too, are of one
 // slot.
 func NewMulti(ops []Op, watched []Watched) *Multi {
-	t := &Multi{ops: ops, blind: len(watched) == 0, heads: true, keeps: true, watched: watched, place: make([]int32, 0, len(ops))}
+	t := &Multi{Ops: ops, blind: len(watched) == 0, heads: true, keeps: true, watched: watched, place: make([]int32, 0, len(ops))}
 	t.init()
 	for _, op := range ops {
 		r, first := op.Reads(), len(t.place)
@@ -111,7 +111,7 @@ func Joins(op Op) bool {
 // Reads implements Op: the union of what its operations and its watches touch. It is blind when all its operations are.
 func (t *Multi) Reads() object.ReadSet {
 	r := t.readSet()
-	r.Blind, r.Local, r.Ticks, r.Open = t.blind, t.local, len(t.ops), t.open
+	r.Blind, r.Local, r.Ticks, r.Open = t.blind, t.local, len(t.Ops), t.open
 	r.Confined, r.Heads, r.KeepsStrings = true, t.heads, t.keeps
 	r.Strings = t.strings && len(r.Keys) == 1 // it would load the strings of the other keys too
 	return r
@@ -127,7 +127,7 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 			return resp.NilArray()
 		}
 	}
-	replies := make([]resp.Value, len(t.ops))
+	replies := make([]resp.Value, len(t.Ops))
 	if t.blind && !t.local {
 		t.evalBlind(in, m, replies)
 		return resp.Array(replies...)
@@ -137,7 +137,7 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 	t.evaluated = true
 	x.follow()
 	place := t.place
-	for i, op := range t.ops {
+	for i, op := range t.Ops {
 		reads := op.Reads()
 		x.place, place = place[:len(reads.Keys):len(reads.Keys)], place[len(reads.Keys):]
 		var err error
@@ -171,7 +171,7 @@ func (t *Multi) Using(pool Pool) *Multi {
 // evalBlind evaluates operations that do not look at the view.
 func (t *Multi) evalBlind(in *object.Input, m *object.Mutation, replies []resp.Value) {
 	within, none, place := new(object.Input), new(object.View), t.place
-	for i, op := range t.ops {
+	for i, op := range t.Ops {
 		first := len(m.Changes)
 		*within = inputWithin(in, in.Stamp.Tick(i), draw(in.Rand, i))
 		replies[i] = op.Eval(within, none, m)

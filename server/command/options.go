@@ -68,7 +68,7 @@ func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte 
 			bits |= f.bit
 		}
 	}
-	dst = append(dst, bodyVersion)
+	dst = append(dst, BodyVersion)
 	if o.Node != 0 {
 		dst = binary.BigEndian.AppendUint64(append(dst, bodyNode), uint64(o.Node))
 	}
@@ -83,7 +83,7 @@ func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte 
 	return appendInner(dst, op)
 }
 
-func (r *bodyReader) withOptions(kind byte) Op {
+func (r *BodyReader) withOptions(kind byte) Op {
 	var node object.NodeID
 	if kind == bodyNode {
 		node, kind = object.NodeID(r.Uint64()), r.Uint8()

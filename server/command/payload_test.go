@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 func sealed(body string) string { return string(rdb.AppendFooter([]byte(body), 0, rdb.VersionRedis70)) }
@@ -69,7 +70,7 @@ func TestRestoreOfFieldsThatExpire(t *testing.T) {
 func TestRestoreLimitAndEvents(t *testing.T) {
 	s := newStore(t)
 	for _, step := range []struct{ ttl, want string }{{"0", "[new restore]"}, {"9000000000000", "[new restore]"}, {"1", "[del]"}, {"1", "[]"}} {
-		s.table = command.NewTable(command.Limits{MaxString: 3, Events: func() command.EventClass { return command.EventGeneric | command.EventNew }})
+		s.table = corecmd.NewTable(command.Limits{MaxString: 3, Events: func() command.EventClass { return command.EventGeneric | command.EventNew }})
 		op, _ := s.parse(byteArgs([]string{"RESTORE", "k", step.ttl, sealed("\x00\x03abc"), "REPLACE", "ABSTTL"}))
 		s.run(op)
 		var names []string
@@ -88,7 +89,7 @@ func TestRestoreLimitAndEvents(t *testing.T) {
 // proto-max-bulk-len limits each element of a payload, as it limits each argument of SADD.
 func TestRestoreLimitsElementsNotCollections(t *testing.T) {
 	s := newStore(t)
-	s.table = command.NewTable(command.Limits{MaxString: 3})
+	s.table = corecmd.NewTable(command.Limits{MaxString: 3})
 	add := []string{"SADD", "ids"}
 	for i := range 1000 {
 		add = append(add, fmt.Sprint(i))

@@ -87,7 +87,7 @@ func (p *Program) CloneScript() *Program {
 		c.Track(p.tracked.note, p.tracked.expires)
 	}
 	c.Undeclare()
-	for _, k := range p.union.keys {
+	for _, k := range p.union.Keys {
 		c.touch(k)
 	}
 	return c
@@ -98,7 +98,7 @@ const minSharedBytes = 64
 
 // AppendPipelineBody appends commands as NewPipeline runs them.
 func AppendPipelineBody(dst []byte, commands []Invocation) []byte {
-	dst = binary.AppendUvarint(append(dst, bodyVersion, bodyPipeline), uint64(len(commands)))
+	dst = binary.AppendUvarint(append(dst, BodyVersion, bodyPipeline), uint64(len(commands)))
 	var args [][]byte
 	for i, c := range commands {
 		source := 0
@@ -114,7 +114,7 @@ func AppendPipelineBody(dst []byte, commands []Invocation) []byte {
 	return dst
 }
 
-func (r *bodyReader) pipeline() Op {
+func (r *BodyReader) pipeline() Op {
 	ops := make([]Op, r.Count(4, math.MaxInt))
 	firsts := make([][]byte, len(ops))
 	for i := range ops {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 func TestPipelineBody(t *testing.T) {
@@ -19,7 +20,7 @@ func TestPipelineBody(t *testing.T) {
 	if n := bytes.Count(body, long); n != 1 {
 		t.Errorf("the body has a repeated first argument %d times", n)
 	}
-	op, err := command.NewDecoder(s.table).ParseBody(0, tagSlot, body)
+	op, err := corecmd.NewDecoder(s.table).ParseBody(0, tagSlot, body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +38,7 @@ func TestPipelineBody(t *testing.T) {
 		malformed = append(malformed, body[:n])
 	}
 	for _, b := range malformed {
-		if _, err := command.NewDecoder(s.table).ParseBody(0, tagSlot, b); !errors.Is(err, command.ErrBody) {
+		if _, err := corecmd.NewDecoder(s.table).ParseBody(0, tagSlot, b); !errors.Is(err, command.ErrBody) {
 			t.Errorf("%q: %v", b, err)
 		}
 	}

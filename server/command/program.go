@@ -93,7 +93,7 @@ func (p *Program) Passed() Invocation {
 
 // AppendBody appends the operation as a Table reads it. The other node is told of a key, which the arguments may not name.
 func (p *Program) AppendBody(dst []byte) []byte {
-	return AppendTouched(dst, p.union.keys, new(p.Passed()))
+	return AppendTouched(dst, p.union.Keys, new(p.Passed()))
 }
 
 // Events implements Op: those of all that it ran, in their order.
@@ -113,7 +113,7 @@ func (p *Program) begin(now int64, random uint64) {
 		p.began, p.now, p.rand = true, now, random
 	}
 	if p.reach == ReachRing {
-		p.now = p.reruns.time(p.now, now, len(p.union.keys))
+		p.now = p.reruns.time(p.now, now, len(p.union.Keys))
 		p.reruns.idTime = p.now
 	} else {
 		p.reruns.beginInSlot(now)
@@ -162,7 +162,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 // end is called when an evaluation has come to its end.
 func (p *Program) end(s *Steps) {
 	p.after = s.after
-	if p.reach == ReachRing && len(p.union.keys) > p.reruns.keys {
+	if p.reach == ReachRing && len(p.union.Keys) > p.reruns.keys {
 		p.reruns.grown++
 	}
 }

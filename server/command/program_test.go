@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/test/testseed"
 )
 
@@ -163,7 +164,7 @@ func TestTransactionWithProgram(t *testing.T) {
 // What a program is sent to another node as makes the same program there.
 func TestProgramBody(t *testing.T) {
 	s := newStore(t)
-	table := command.NewTable(command.DefaultLimits())
+	table := corecmd.NewTable(command.DefaultLimits())
 	row := *table["get"]
 	row.Name = "eval"
 	row.Facts = resp.Lookup("eval")
@@ -173,7 +174,7 @@ func TestProgramBody(t *testing.T) {
 	table["eval"] = &row
 	p := command.NewProgram([]object.KeyRef{ref("k")}, nil)
 	p.PassAs("eval", "k", byteArgs([]string{"0"}), 0)
-	op, err := command.NewDecoder(table).ParseBody(0, command.Slot([]byte("k")), p.AppendBody(nil))
+	op, err := corecmd.NewDecoder(table).ParseBody(0, command.Slot([]byte("k")), p.AppendBody(nil))
 	if err != nil {
 		t.Fatal(err)
 	}

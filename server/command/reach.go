@@ -97,10 +97,10 @@ func (p *Program) Undeclare() {
 // keepSlot drops the keys of other slots from the footprint of a program that has not run.
 func (p *Program) keepSlot(slot object.Slot) {
 	foreign := func(k object.KeyRef) bool { return p.layout.Slot(k) != slot }
-	if !slices.ContainsFunc(p.union.keys, foreign) {
+	if !slices.ContainsFunc(p.union.Keys, foreign) {
 		return
 	}
-	keys := slices.DeleteFunc(slices.Clone(p.union.keys), foreign)
+	keys := slices.DeleteFunc(slices.Clone(p.union.Keys), foreign)
 	p.Undeclare()
 	for _, k := range keys {
 		p.touch(k)
@@ -111,11 +111,11 @@ func (p *Program) keepSlot(slot object.Slot) {
 // on a key of a disputed database fails.
 func (p *Program) Span(disputed object.DBSet) {
 	known := p.union
-	known.keys = slices.Clone(known.keys)
+	known.Keys = slices.Clone(known.Keys)
 	for _, k := range p.likely {
-		known.add(k)
+		known.Add(k)
 	}
-	p.likely = slices.DeleteFunc(known.keys, func(k object.KeyRef) bool { return disputed.Has(k.DB) })
+	p.likely = slices.DeleteFunc(known.Keys, func(k object.KeyRef) bool { return disputed.Has(k.DB) })
 	p.reach, p.elsewhere, p.disputed = ReachRing, false, disputed
 	p.Undeclare()
 	for _, op := range p.parts {
@@ -180,9 +180,9 @@ func (s *Steps) locate(reads *object.ReadSet) resp.Error {
 			}
 			s.touchOwn(k)
 		case p.reach == ReachAny:
-		case len(f.union.keys) == 0:
+		case len(f.union.Keys) == 0:
 			f.touch(k)
-		case p.layout.Slot(k) == p.layout.Slot(f.union.keys[0]):
+		case p.layout.Slot(k) == p.layout.Slot(f.union.Keys[0]):
 		case p.reach == ReachSlot:
 			return ErrSlots
 		case p.reach == ReachMore:

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 func invocations(lines string) (all []command.Invocation) {
@@ -19,17 +20,17 @@ func invocations(lines string) (all []command.Invocation) {
 }
 
 func TestRecoveryOf(t *testing.T) {
-	for want, all := range map[command.Recovery][]string{
-		command.ByRepeat:  {"SET k v", "set k v Px 5", "ZADD k -inf a", "HSET k f v; ZREM z a; DEL k", "EXPIRE k 5", "PERSIST k"},
-		command.ByRenewal: {"LPOP k 3", "BZMPOP 0 1 k MIN", "RPOPLPUSH a b", "LPOP k; RPOP k"},
-		command.NoRecovery: {
+	for want, all := range map[corecmd.Recovery][]string{
+		corecmd.ByRepeat:  {"SET k v", "set k v Px 5", "ZADD k -inf a", "HSET k f v; ZREM z a; DEL k", "EXPIRE k 5", "PERSIST k"},
+		corecmd.ByRenewal: {"LPOP k 3", "BZMPOP 0 1 k MIN", "RPOPLPUSH a b", "LPOP k; RPOP k"},
+		corecmd.NoRecovery: {
 			"SET k v NX", "SET k v GET", "SET k v KEEPTTL", "SET k v NX GET", "SET k v EX 5 XX", "ZADD k INCR 1 a", "ZADD k GT 1 a", "INCR k", "RPUSH k a",
 			"EXPIRE k 5 GT", "HSET k f v; EXPIRE k 5",
 			"SPOP k", "RPOPLPUSH k k", "LPOP k; DEL k", "INCR k; DEL k", "DEL k; INCR k", "SADD k" + strings.Repeat(" a", 10_000),
 		},
 	} {
 		for _, lines := range all {
-			if got := command.RecoveryOf(invocations(lines)...); got != want {
+			if got := corecmd.RecoveryOf(invocations(lines)...); got != want {
 				t.Errorf("%.40s: recovery %d, want %d", lines, got, want)
 			}
 		}
@@ -47,9 +48,9 @@ type written struct {
 
 // repeatAfter evaluates the repeat of a write without a receipt, on a key with some history. It returns the key afterwards.
 func repeatAfter(t *testing.T, line string, excuse uint64, history ...written) (resp.Value, *object.KeyState) {
-	table, v := command.NewTable(command.DefaultLimits()), object.View{Keys: []object.KeyState{{AllElements: true}}}
+	table, v := corecmd.NewTable(command.DefaultLimits()), object.View{Keys: []object.KeyState{{AllElements: true}}}
 	run := func(ms int64, body []byte) resp.Value {
-		op, err := command.NewDecoder(table).ParseBody(0, tagSlot, body)
+		op, err := corecmd.NewDecoder(table).ParseBody(0, tagSlot, body)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,14 +160,14 @@ func TestRepeatAfterTheKeyHasExpired(t *testing.T) {
 }
 
 func TestBodiesOfRecovery(t *testing.T) {
-	table := command.NewTable(command.DefaultLimits())
-	parse := func(body []byte) (command.Op, error) { return command.NewDecoder(table).ParseBody(0, tagSlot, body) }
+	table := corecmd.NewTable(command.DefaultLimits())
+	parse := func(body []byte) (command.Op, error) { return corecmd.NewDecoder(table).ParseBody(0, tagSlot, body) }
 	pops, err := parse(command.AppendMultiBody(nil, invocations("LPOP {t}a 2; LPOP {t}a; RPOP {t}a; ZPOPMAX {t}z 5"), nil))
 	if err != nil {
 		t.Fatal(err)
 	}
-	renewal := command.NewRenewal(pops, 7).AppendBody(nil)
-	if op, err := parse(renewal); err != nil || len(op.Reads().Elements) != 3 || !bytes.Equal(op.(*command.Renewal).AppendBody(nil), renewal) {
+	renewal := corecmd.NewRenewal(pops, 7).AppendBody(nil)
+	if op, err := parse(renewal); err != nil || len(op.Reads().Elements) != 3 || !bytes.Equal(op.(*corecmd.Renewal).AppendBody(nil), renewal) {
 		t.Errorf("the renewal has changed on its way: %+v, %v", op, err)
 	}
 	repeat := command.AppendRepeatBody(nil, &command.FirstRun{After: 7, Reply: resp.Int(1)}, &invocations("SET {t}k v")[0])
@@ -181,7 +182,7 @@ func TestBodiesOfRecovery(t *testing.T) {
 			}
 		}
 	}
-	if many, err := parse(invocations("LPOP {t}a 10001")[0].AppendBody(nil)); err != nil || command.NewRenewal(many, 7) != nil {
+	if many, err := parse(invocations("LPOP {t}a 10001")[0].AppendBody(nil)); err != nil || corecmd.NewRenewal(many, 7) != nil {
 		t.Errorf("a pop of 10,001 elements has a renewal; error %v", err)
 	}
 }

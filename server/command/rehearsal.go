@@ -12,7 +12,7 @@ func Searches(op Op) bool {
 	reads := op.Reads()
 	inner := Inner(op)
 	if t, ok := inner.(*Multi); ok {
-		return t.open || t.strings && !reads.Strings || slices.ContainsFunc(t.ops, Searches)
+		return t.open || t.strings && !reads.Strings || slices.ContainsFunc(t.Ops, Searches)
 	}
 	if traits := inner.Traits(); traits.Searches || traits.NeverSearches {
 		return traits.Searches

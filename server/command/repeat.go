@@ -129,7 +129,7 @@ func (r *Repeat) keepState(in *object.Input, v *object.View, m *object.Mutation)
 		k := &v.Keys[c.Key]
 		earliest := c.ExpireAt
 		if until := Inner(r.op).Traits().Until; until != nil {
-			earliest, _ = until.at(min(r.first.After.UnixMilli(), in.Now()))
+			earliest, _ = until.At(min(r.first.After.UnixMilli(), in.Now()))
 		}
 		if c.Clear == object.ClearAll || k.ExpireAt() < earliest || k.ExpireAt() > c.ExpireAt || c.SetValue && !holdsValue(k, c) {
 			return false
@@ -166,7 +166,7 @@ func (r *Repeat) harmsSiblings(v *object.View, shows bool) bool {
 // setsStrings reports whether an operation whose recovery is ByRepeat writes a string.
 func setsStrings(op Op) bool {
 	if t, ok := Inner(op).(*Multi); ok {
-		return slices.ContainsFunc(t.ops, setsStrings)
+		return slices.ContainsFunc(t.Ops, setsStrings)
 	}
 	return Inner(op).Traits().Overwrites == OverwritesStrings
 }
@@ -243,7 +243,7 @@ func (r *Repeat) target(in *object.Input, v *object.View, latest object.Stamp) t
 		t.sameReply = op.Overwrites == OverwritesStrings
 	case op.Overwrites == OverwritesExpiry && op.Until != nil:
 		t.add(expiry(&v.Keys[0]), true)
-		if at, _ := op.Until.at(in.Now()); at <= in.Now() { // it deletes the key
+		if at, _ := op.Until.At(in.Now()); at <= in.Now() { // it deletes the key
 			t.add(cleared(&v.Keys[0]), false)
 		}
 		t.sameReply, t.expiry = true, true
@@ -288,18 +288,18 @@ func (r *Repeat) Events() []Event {
 // AppendRepeatBody appends the second run of the operation whose body op appends.
 func AppendRepeatBody(dst []byte, f *FirstRun, op interface{ AppendBody([]byte) []byte }) []byte {
 	if f.Limit == 0 {
-		dst = append(dst, bodyVersion, bodyRepeat)
+		dst = append(dst, BodyVersion, bodyRepeat)
 	} else {
-		dst = binary.BigEndian.AppendUint64(append(dst, bodyVersion, bodyCovering), uint64(f.Limit))
+		dst = binary.BigEndian.AppendUint64(append(dst, BodyVersion, bodyCovering), uint64(f.Limit))
 		dst = binary.BigEndian.AppendUint64(dst, f.Excuse)
 	}
 	for _, n := range [...]uint64{uint64(f.After), uint64(f.Primary), uint64(f.First), uint64(f.Last)} {
 		dst = binary.BigEndian.AppendUint64(dst, n)
 	}
-	return appendInner(appendBytes(dst, resp.AppendCompact(nil, &f.Reply)), op)
+	return appendInner(AppendBytes(dst, resp.AppendCompact(nil, &f.Reply)), op)
 }
 
-func (r *bodyReader) repeat(kind byte) Op {
+func (r *BodyReader) repeat(kind byte) Op {
 	var f FirstRun
 	if kind == bodyCovering {
 		f.Limit, f.Excuse = object.HLC(r.Uint64()), r.Uint64()

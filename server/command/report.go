@@ -114,7 +114,7 @@ func (r *Report) ended(reply *resp.Value) {
 }
 
 func (r *Report) show(db uint8, args [][]byte) {
-	if r.shownBytes += changeCost + SizeOf(args) + 3*len(args); r.shownBytes > maxShown {
+	if r.shownBytes += ChangeCost + SizeOf(args) + 3*len(args); r.shownBytes > maxShown {
 		r.Shown, r.Overflow = nil, true
 		return
 	}

@@ -10,13 +10,14 @@ import (
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/rights"
 	"github.com/rondokv/rondo/test/testseed"
 )
 
 // Rights are checked by key specs, and keys are found by parsers. No arguments may lead a parser to a key that the check does not see.
 func TestEveryParsedKeyNeedsARight(t *testing.T) {
-	rnd, table := testseed.Rand(), command.NewTable(command.DefaultLimits())
+	rnd, table := testseed.Rand(), corecmd.NewTable(command.DefaultLimits())
 	// These commands have keys or databases among their options. The phrases come in any order and number, after the first.
 	phrases := map[string][]string{
 		"copy":              {"a b", "DB ?", "REPLACE"},

@@ -22,7 +22,7 @@ type sortedRun struct {
 
 // find returns a run of a key that matches, or nil. It may skip the runs that do not touch the bound at which wanted starts.
 func (f *runFinder) find(k *object.KeyState, wanted *object.Run, matches func(have *object.Run) bool) *object.Run {
-	if len(k.Runs) <= manyLoads {
+	if len(k.Runs) <= ManyLoads {
 		for i := range k.Runs {
 			if matches(&k.Runs[i]) {
 				return &k.Runs[i]

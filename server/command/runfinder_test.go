@@ -12,7 +12,7 @@ import (
 func TestRunFinderOffersTheRunsAtItsStart(t *testing.T) {
 	rnd := testseed.Rand()
 	var k object.KeyState
-	for range 2 * manyLoads {
+	for range 2 * ManyLoads {
 		from := rnd.IntN(190)
 		k.Runs = append(k.Runs, object.Run{From: []byte{byte(from)}, To: []byte{byte(from + rnd.IntN(1<<rnd.IntN(7)))}})
 	}

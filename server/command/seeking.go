@@ -11,33 +11,33 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// seeking is an operation that learns from rows which rows it needs next. Its eval asks a keyRows for them. Where the view lacks any, the
+// Seeking is an operation that learns from rows which rows it needs next. Its eval asks a keyRows for them. Where the view lacks any, the
 // result is discarded, the rows are loaded, and eval runs again. The read set is what the last run has asked for.
 //
 // The operation is Open, so a standalone node loads as it goes. In a cluster the coordinator learns the read set from its own rows, and
 // the replicas are asked once.
-type seeking struct {
+type Seeking struct {
 	Defaults
-	tally
+	Tally
 	keys []object.KeyRef
-	eval func(s *seeking) resp.Value
+	eval func(s *Seeking) resp.Value
 
-	reads   []object.ElementRef // in loadOrder, if a run of eval has asked for more than manyLoads
+	Asked   []object.ElementRef // in loadOrder, if a run of eval has asked for more than manyLoads
 	readers []rowReader         // by key, if the type has a reader of its own
 	rows    map[namedElement]soughtRow
 	round   int // counts the runs of eval
 
 	// Of one run of eval.
-	in     *object.Input
-	v      *object.View
-	m      *object.Mutation
-	used   []object.ElementRef // the next reads
-	lacks  []object.ElementRef // those of used that the view does not have
-	ranges []soughtRange
-	writes []object.Change
-	events []soughtEvent
-	shown  int // the bytes of the entries in the reply
-	inView runFinder
+	In       *object.Input
+	v        *object.View
+	Mutation *object.Mutation
+	used     []object.ElementRef // the next reads
+	lacks    []object.ElementRef // those of used that the view does not have
+	ranges   []soughtRange
+	Writes   []object.Change
+	events   []soughtEvent
+	Shown    int // the bytes of the entries in the reply
+	inView   runFinder
 }
 
 // rowReader keeps a part of the read set of one key.
@@ -64,25 +64,25 @@ type soughtEvent struct {
 	name string
 }
 
-// newSeeking returns an operation on one key.
-func newSeeking(key []byte, db uint8, eval func(r keyRows) resp.Value) *seeking {
-	return seekingKeys([]object.KeyRef{{DB: db, Name: key}}, func(s *seeking) resp.Value { return eval(keyRows{s, 0}) })
+// NewSeeking returns an operation on one key.
+func NewSeeking(key []byte, db uint8, eval func(r KeyRows) resp.Value) *Seeking {
+	return SeekingKeys([]object.KeyRef{{DB: db, Name: key}}, func(s *Seeking) resp.Value { return eval(KeyRows{s, 0}) })
 }
 
-func seekingKeys(keys []object.KeyRef, eval func(s *seeking) resp.Value) *seeking {
-	return &seeking{keys: keys, eval: eval, rows: make(map[namedElement]soughtRow), round: 1}
+func SeekingKeys(keys []object.KeyRef, eval func(s *Seeking) resp.Value) *Seeking {
+	return &Seeking{keys: keys, eval: eval, rows: make(map[namedElement]soughtRow), round: 1}
 }
 
-// expect puts a row of each key into the first read set.
-func (s *seeking) expect(sub []byte) *seeking {
+// Expect puts a row of each key into the first read set.
+func (s *Seeking) Expect(sub []byte) *Seeking {
 	for key := range s.keys {
 		s.rows[namedElement{key, string(sub)}] = soughtRow{asked: s.round}
-		s.reads = append(s.reads, object.ElementRef{Key: key, Sub: sub})
+		s.Asked = append(s.Asked, object.ElementRef{Key: key, Sub: sub})
 	}
 	return s
 }
 
-func (s *seeking) appendReaders(dst []object.ElementRef) []object.ElementRef {
+func (s *Seeking) AppendReaders(dst []object.ElementRef) []object.ElementRef {
 	for key := range s.readers {
 		dst = s.readers[key].Reads(dst, key)
 	}
@@ -90,52 +90,52 @@ func (s *seeking) appendReaders(dst []object.ElementRef) []object.ElementRef {
 }
 
 // Traits has SharesRows, because the commands on a key begin at the same rows.
-func (*seeking) Traits() Traits { return Traits{SharesRows: true} }
+func (*Seeking) Traits() Traits { return Traits{SharesRows: true} }
 
 // Lookups returns the tally, which is no closer than Defaults.
-func (s *seeking) Lookups() *tally { return &s.tally }
+func (s *Seeking) Lookups() *Tally { return &s.Tally }
 
 // Reads implements Op.
-func (s *seeking) Reads() object.ReadSet {
-	return object.ReadSet{Keys: s.keys, Elements: s.reads, Open: true, Confined: true}
+func (s *Seeking) Reads() object.ReadSet {
+	return object.ReadSet{Keys: s.keys, Elements: s.Asked, Open: true, Confined: true}
 }
 
 // Eval implements Op.
-func (s *seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	s.beginLookups()
+func (s *Seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	s.BeginLookups()
 	for i := range v.Keys {
-		s.addLookup(&v.Keys[i])
+		s.AddLookup(&v.Keys[i])
 	}
-	s.in, s.v, s.m = in, v, m
-	defer func() { s.in, s.v, s.m, s.writes = nil, nil, nil, nil }()
+	s.In, s.v, s.Mutation = in, v, m
+	defer func() { s.In, s.v, s.Mutation, s.Writes = nil, nil, nil, nil }()
 	var tries object.ProgressGuard
 	for {
 		s.round++
-		s.used = make([]object.ElementRef, 0, len(s.reads)+4) // the driver may still hold reads
-		s.lacks, s.ranges, s.writes, s.events = s.lacks[:0], s.ranges[:0], s.writes[:0], s.events[:0]
-		s.shown, s.inView = 0, runFinder{}
+		s.used = make([]object.ElementRef, 0, len(s.Asked)+4) // the driver may still hold reads
+		s.lacks, s.ranges, s.Writes, s.events = s.lacks[:0], s.ranges[:0], s.Writes[:0], s.events[:0]
+		s.Shown, s.inView = 0, runFinder{}
 		reply := s.eval(s)
-		if s.reads = s.appendReaders(s.used); len(s.reads) > manyLoads {
-			slices.SortStableFunc(s.reads, loadOrder)
+		if s.Asked = s.AppendReaders(s.used); len(s.Asked) > ManyLoads {
+			slices.SortStableFunc(s.Asked, loadOrder)
 		}
-		if !s.lacking() {
-			if !reply.IsError() && m.Fits(s.shown+len(s.writes)*changeCost) {
+		if !s.Lacking() {
+			if !reply.IsError() && m.Fits(s.Shown+len(s.Writes)*ChangeCost) {
 				s.commit()
 			}
 			return reply
 		}
-		if tries.Stuck(&object.ReadSet{Elements: s.reads}) {
+		if tries.Stuck(&object.ReadSet{Elements: s.Asked}) {
 			return stuckReply()
 		}
-		if in.Load == nil || len(s.lacks) > manyLoads || in.Load(&object.ReadSet{Keys: s.keys, Elements: s.lacks}) != nil {
+		if in.Load == nil || len(s.lacks) > ManyLoads || in.Load(&object.ReadSet{Keys: s.keys, Elements: s.lacks}) != nil {
 			m.ReadMore()
 			return resp.Value{}
 		}
 	}
 }
 
-// manyLoads is the number of rows from which a new view is cheaper than adding each row to the old view.
-const manyLoads = 64
+// ManyLoads is the number of rows from which a new view is cheaper than adding each row to the old view.
+const ManyLoads = 64
 
 // loadOrder is the order in which a load mostly appends to the view.
 func loadOrder(a, b object.ElementRef) int {
@@ -149,54 +149,54 @@ func lowestSub(e *object.ElementRef) []byte {
 	return e.Sub
 }
 
-// lacking reports whether the view has lacked rows in this run of eval. What was read since then may be wrong, so eval should return.
-func (s *seeking) lacking() bool { return len(s.lacks) > 0 }
+// Lacking reports whether the view has lacked rows in this run of eval. What was read since then may be wrong, so eval should return.
+func (s *Seeking) Lacking() bool { return len(s.lacks) > 0 }
 
-func (s *seeking) commit() {
+func (s *Seeking) commit() {
 	for key := range s.keys {
-		if k := &s.v.Keys[key]; k.Mixed() && slices.ContainsFunc(s.writes, func(c object.Change) bool { return c.Key == key }) {
-			dropOthers(s.m, key, k)
+		if k := &s.v.Keys[key]; k.Mixed() && slices.ContainsFunc(s.Writes, func(c object.Change) bool { return c.Key == key }) {
+			DropOthers(s.Mutation, key, k)
 		}
 	}
-	s.m.Changes = append(s.m.Changes, s.writes...)
+	s.Mutation.Changes = append(s.Mutation.Changes, s.Writes...)
 }
 
-// notifySought is the notifier of a seeking operation.
-func notifySought(o *noting, ts []touch) {
+// NotifySought is the notifier of a seeking operation.
+func NotifySought(o *Noting, ts []Touch) {
 	for i := range ts {
-		o.appear(&ts[i])
+		o.Appear(&ts[i])
 	}
-	for _, e := range Inner(o.Op).(*seeking).events {
-		o.add(o.class, e.name, &ts[e.key])
+	for _, e := range Inner(o.Op).(*Seeking).events {
+		o.Add(o.Class, e.name, &ts[e.key])
 	}
 }
 
-// keyRows reads and writes the elements of one key of a seeking operation. Reads show the writes before them.
-type keyRows struct {
-	*seeking
-	key int
+// KeyRows reads and writes the elements of one key of a seeking operation. Reads show the writes before them.
+type KeyRows struct {
+	*Seeking
+	Key int
 }
 
-func (r keyRows) state() *object.KeyState { return &r.v.Keys[r.key] }
+func (r KeyRows) State() *object.KeyState { return &r.v.Keys[r.Key] }
 
-func (r keyRows) notify(event string) { r.events = append(r.events, soughtEvent{r.key, event}) }
+func (r KeyRows) Notify(event string) { r.events = append(r.events, soughtEvent{r.Key, event}) }
 
-// get returns a live element.
-func (r keyRows) get(sub []byte) (value []byte, found bool) {
-	row := r.rows[namedElement{r.key, string(sub)}]
+// Get returns a live element.
+func (r KeyRows) Get(sub []byte) (value []byte, found bool) {
+	row := r.rows[namedElement{r.Key, string(sub)}]
 	if row.written == r.round {
-		c := &r.writes[row.write]
+		c := &r.Writes[row.write]
 		return c.Bytes, c.SetElement
 	}
 	if r.mustAsk(sub, row, false) {
-		r.rows[namedElement{r.key, string(sub)}] = r.ask(sub, row)
+		r.rows[namedElement{r.Key, string(sub)}] = r.ask(sub, row)
 	}
-	return r.state().Element(sub)
+	return r.State().Element(sub)
 }
 
-// byName makes get read a row by its name. That saves the search of all ranges, where the row is unlikely to be in any.
-func (r keyRows) byName(sub []byte) {
-	name := namedElement{r.key, string(sub)}
+// ByName makes get read a row by its name. That saves the search of all ranges, where the row is unlikely to be in any.
+func (r KeyRows) ByName(sub []byte) {
+	name := namedElement{r.Key, string(sub)}
 	if row := r.rows[name]; row.asked != r.round && row.written != r.round {
 		r.rows[name] = r.ask(sub, row)
 	}
@@ -204,13 +204,13 @@ func (r keyRows) byName(sub []byte) {
 
 // mustAsk reports whether a row is read by its name in this round. A row that the previous round has named stays named, since it may be in
 // the view only for that reason. Otherwise two keys could lack their rows in turn, for ever.
-func (r keyRows) mustAsk(sub []byte, row soughtRow, exactly bool) bool {
+func (r KeyRows) mustAsk(sub []byte, row soughtRow, exactly bool) bool {
 	return row.asked != r.round && (row.asked == r.round-1 || !r.inRange(sub, exactly))
 }
 
 // ask reads a row by its name.
-func (r keyRows) ask(sub []byte, row soughtRow) soughtRow {
-	ref := object.ElementRef{Key: r.key, Sub: sub}
+func (r KeyRows) ask(sub []byte, row soughtRow) soughtRow {
+	ref := object.ElementRef{Key: r.Key, Sub: sub}
 	if r.used = append(r.used, ref); row.asked != r.round-1 {
 		r.lacks = append(r.lacks, ref)
 	}
@@ -218,67 +218,67 @@ func (r keyRows) ask(sub []byte, row soughtRow) soughtRow {
 	return row
 }
 
-func (r keyRows) inRange(sub []byte, exactly bool) bool {
+func (r KeyRows) inRange(sub []byte, exactly bool) bool {
 	for _, in := range r.ranges {
-		if in.key != r.key || !in.span.Has(sub) {
+		if in.key != r.Key || !in.span.Has(sub) {
 			continue
 		}
 		if !exactly || in.exact {
 			return true
 		}
-		if _, loaded := r.state().FindElement(sub); loaded {
+		if _, loaded := r.State().FindElement(sub); loaded {
 			return true
 		}
 	}
 	return false
 }
 
-func (r keyRows) set(sub, value []byte) {
-	r.change(object.Change{Key: r.key, SetElement: true, Sub: sub, Bytes: value})
+func (r KeyRows) Set(sub, value []byte) {
+	r.Change(object.Change{Key: r.Key, SetElement: true, Sub: sub, Bytes: value})
 }
 
-func (r keyRows) drop(sub []byte) { r.change(object.Change{Key: r.key, DropElement: true, Sub: sub}) }
+func (r KeyRows) Drop(sub []byte) { r.Change(object.Change{Key: r.Key, DropElement: true, Sub: sub}) }
 
-// change replaces an earlier change of the same row. The stored version is read even if it is deleted, since the key's summary counts it.
-func (r keyRows) change(c object.Change) {
-	name := namedElement{r.key, string(c.Sub)}
+// Change replaces an earlier change of the same row. The stored version is read even if it is deleted, since the key's summary counts it.
+func (r KeyRows) Change(c object.Change) {
+	name := namedElement{r.Key, string(c.Sub)}
 	row := r.rows[name]
 	if row.written == r.round {
-		r.writes[row.write] = c
+		r.Writes[row.write] = c
 		return
 	}
 	if r.mustAsk(c.Sub, row, true) {
 		row = r.ask(c.Sub, row)
 	}
-	row.written, row.write = r.round, len(r.writes)
-	r.rows[name], r.writes = row, append(r.writes, c)
+	row.written, row.write = r.round, len(r.Writes)
+	r.rows[name], r.Writes = row, append(r.Writes, c)
 }
 
-// all returns the live elements of a span.
-func (r keyRows) all(span object.Span) []element {
-	return r.scan(object.Run{From: span.Lo, To: span.Hi})
+// All returns the live elements of a span.
+func (r KeyRows) All(span object.Span) []Element {
+	return r.Scan(object.Run{From: span.Lo, To: span.Hi})
 }
 
-// scan returns the live elements of a run, in its order. The name of each is its sub.
-func (r keyRows) scan(run object.Run) []element {
+// Scan returns the live elements of a run, in its order. The name of each is its sub.
+func (r KeyRows) Scan(run object.Run) []Element {
 	found, ok := r.stored(&run)
 	if !ok {
 		return nil
 	}
 	changed := false
-	for i := range r.writes {
-		if c := &r.writes[i]; c.Key == r.key && run.Holds(c.Sub) {
-			found, changed = append(found, element{name: c.Sub}), true
+	for i := range r.Writes {
+		if c := &r.Writes[i]; c.Key == r.Key && run.Holds(c.Sub) {
+			found, changed = append(found, Element{Name: c.Sub}), true
 		}
 	}
 	if !changed {
 		return found
 	}
-	slices.SortFunc(found, func(a, b element) int { return bytes.Compare(a.name, b.name) })
-	found = slices.CompactFunc(found, func(a, b element) bool { return bytes.Equal(a.name, b.name) })
+	slices.SortFunc(found, func(a, b Element) int { return bytes.Compare(a.Name, b.Name) })
+	found = slices.CompactFunc(found, func(a, b Element) bool { return bytes.Equal(a.Name, b.Name) })
 	live := found[:0]
 	for _, e := range found {
-		if e.value, ok = r.get(e.name); ok {
+		if e.Value, ok = r.Get(e.Name); ok {
 			live = append(live, e)
 		}
 	}
@@ -292,19 +292,19 @@ func (r keyRows) scan(run object.Run) []element {
 }
 
 // stored is scan without the operation's own writes. It reads one more element for each that the operation has dropped.
-func (r keyRows) stored(wanted *object.Run) (found []element, ok bool) {
+func (r KeyRows) stored(wanted *object.Run) (found []Element, ok bool) {
 	if bytes.Compare(wanted.From, wanted.To) >= 0 {
 		return nil, true
 	}
 	run := new(*wanted)
-	for i := 0; i < len(r.writes) && run.Most > 0; i++ {
-		if c := &r.writes[i]; c.DropElement && c.Key == r.key && run.Holds(c.Sub) {
+	for i := 0; i < len(r.Writes) && run.Most > 0; i++ {
+		if c := &r.Writes[i]; c.DropElement && c.Key == r.Key && run.Holds(c.Sub) {
 			run.Most++
 		}
 	}
-	ref := object.ElementRef{Key: r.key, Run: run}
+	ref := object.ElementRef{Key: r.Key, Run: run}
 	r.used = append(r.used, ref)
-	k := r.state()
+	k := r.State()
 	if r.seesAllOf(run) {
 		return r.within(run, &object.Run{From: run.From, To: run.To})
 	}
@@ -319,10 +319,10 @@ func (r keyRows) stored(wanted *object.Run) (found []element, ok bool) {
 	return nil, false
 }
 
-// count returns how many elements live in a span, without reading them. It does not see the operation's own writes.
-func (r keyRows) count(span object.Span) (n int64) {
-	k, run := r.state(), &object.Run{From: span.Lo, To: span.Hi, Tally: true}
-	ref := object.ElementRef{Key: r.key, Run: run}
+// Count returns how many elements live in a span, without reading them. It does not see the operation's own writes.
+func (r KeyRows) Count(span object.Span) (n int64) {
+	k, run := r.State(), &object.Run{From: span.Lo, To: span.Hi, Tally: true}
+	ref := object.ElementRef{Key: r.Key, Run: run}
 	if r.used = append(r.used, ref); r.seesAllOf(run) {
 		for range k.InRun(run) {
 			n++
@@ -349,32 +349,32 @@ func (r keyRows) count(span object.Span) (n int64) {
 }
 
 // seesAllOf reports whether the view has all elements of the key, and the replicas were asked about a run.
-func (r keyRows) seesAllOf(run *object.Run) bool {
-	if !r.state().SeesAll() {
+func (r KeyRows) seesAllOf(run *object.Run) bool {
+	if !r.State().SeesAll() {
 		return false
 	}
-	asked := r.reads
-	if len(asked) > manyLoads {
-		ref := object.ElementRef{Key: r.key, Run: run}
+	asked := r.Asked
+	if len(asked) > ManyLoads {
+		ref := object.ElementRef{Key: r.Key, Run: run}
 		from, _ := slices.BinarySearchFunc(asked, ref, loadOrder)
 		asked = asked[from:]
 		asked = asked[:sort.Search(len(asked), func(i int) bool { return loadOrder(asked[i], ref) > 0 })]
 	}
-	return slices.ContainsFunc(asked, func(e object.ElementRef) bool { return e.Key == r.key && sameRun(e.Run, run) })
+	return slices.ContainsFunc(asked, func(e object.ElementRef) bool { return e.Key == r.Key && sameRun(e.Run, run) })
 }
 
-// cover reads all rows of a range in which few are expected, so that the rows of needed, a part of it, need not be read by name.
+// Cover reads all rows of a range in which few are expected, so that the rows of needed, a part of it, need not be read by name.
 // Concurrent operations may shift needed within the range.
-func (r keyRows) cover(needed, all object.Span) {
-	k := r.state()
+func (r KeyRows) Cover(needed, all object.Span) {
+	k := r.State()
 	if k.SeesAll() {
 		return
 	}
-	ref := object.ElementRef{Key: r.key, Run: &object.Run{From: all.Lo, To: all.Hi, Compared: true}}
+	ref := object.ElementRef{Key: r.Key, Run: &object.Run{From: all.Lo, To: all.Hi, Compared: true}}
 	r.used = append(r.used, ref)
 	for i := range k.Runs {
 		if have := &k.Runs[i]; !have.OfAll() && bytes.Compare(have.From, needed.Lo) <= 0 && bytes.Compare(have.To, needed.Hi) >= 0 {
-			r.ranges = append(r.ranges, soughtRange{r.key, needed, have.HasDeleted()})
+			r.ranges = append(r.ranges, soughtRange{r.Key, needed, have.HasDeleted()})
 			return
 		}
 	}
@@ -386,15 +386,15 @@ func sameRun(a, b *object.Run) bool {
 }
 
 // within answers a run from a range that the view has; false if that range is too short.
-func (r keyRows) within(run, have *object.Run) (found []element, ok bool) {
+func (r KeyRows) within(run, have *object.Run) (found []Element, ok bool) {
 	begins, ends := bytes.Compare(have.From, run.From) <= 0, bytes.Compare(have.To, run.To) >= 0
 	if have.OfAll() || run.Last && !ends || !run.Last && !begins {
 		return nil, false
 	}
 	part := object.Run{From: object.MaxKey(run.From, have.From), To: object.MinKey(run.To, have.To), Last: run.Last}
 	ok = begins && ends
-	for sub, value := range r.state().InRun(&part) {
-		if found = append(found, element{sub, value}); len(found) != run.Most {
+	for sub, value := range r.State().InRun(&part) {
+		if found = append(found, Element{sub, value}); len(found) != run.Most {
 			continue
 		}
 		if ok = true; run.Last {
@@ -405,35 +405,35 @@ func (r keyRows) within(run, have *object.Run) (found []element, ok bool) {
 		break
 	}
 	if ok {
-		r.ranges = append(r.ranges, soughtRange{r.key, object.Span{Lo: part.From, Hi: part.To}, have.HasDeleted()})
+		r.ranges = append(r.ranges, soughtRange{r.Key, object.Span{Lo: part.From, Hi: part.To}, have.HasDeleted()})
 	}
 	return found, ok
 }
 
-// withEntries lets the operation call keyRows.open and keyRows.entries.
-func (s *seeking) withEntries() *seeking {
+// WithEntries lets the operation call keyRows.open and keyRows.entries.
+func (s *Seeking) WithEntries() *Seeking {
 	s.readers = make([]rowReader, len(s.keys))
 	for key := range s.readers {
 		s.readers[key] = new(stream.Reader)
 	}
-	s.reads = s.appendReaders(s.reads)
+	s.Asked = s.AppendReaders(s.Asked)
 	return s
 }
 
-// entryReader returns the Reader of a key. REQUIRES: withEntries was called.
-func (s *seeking) entryReader(key int) *stream.Reader { return s.readers[key].(*stream.Reader) }
+// EntryReader returns the Reader of a key. REQUIRES: withEntries was called.
+func (s *Seeking) EntryReader(key int) *stream.Reader { return s.readers[key].(*stream.Reader) }
 
-func (r keyRows) open() *stream.Stream { return stream.Open(r.in, r.v, r.key) }
+func (r KeyRows) Open() *stream.Stream { return stream.Open(r.In, r.v, r.Key) }
 
-// entries runs read, which returns false if the view lacks something for the key's Reader.
-func (r keyRows) entries(read func(*stream.Reader) bool) {
-	reader := r.entryReader(r.key)
+// Entries runs read, which returns false if the view lacks something for the key's Reader.
+func (r KeyRows) Entries(read func(*stream.Reader) bool) {
+	reader := r.EntryReader(r.Key)
 	before := *reader
 	if read(reader) {
 		return
 	}
 	runs := func(of *stream.Reader) []object.ElementRef { // a Reader only appends runs
-		return slices.DeleteFunc(of.Reads(nil, r.key), func(e object.ElementRef) bool { return e.Run == nil })
+		return slices.DeleteFunc(of.Reads(nil, r.Key), func(e object.ElementRef) bool { return e.Run == nil })
 	}
 	r.lacks = append(r.lacks, runs(reader)[len(runs(&before)):]...)
 }

@@ -10,8 +10,8 @@ import (
 
 // The loads succeed, but never bring the range that the operation lacks.
 func TestSeekingThatGoesInACircleIsEnded(t *testing.T) {
-	op := newSeeking([]byte("k"), 0, func(r keyRows) resp.Value {
-		r.all(object.Span{Lo: []byte{1}, Hi: []byte{2}})
+	op := NewSeeking([]byte("k"), 0, func(r KeyRows) resp.Value {
+		r.All(object.Span{Lo: []byte{1}, Hi: []byte{2}})
 		return resp.Int(1)
 	})
 	loads := 0

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 const testNode = object.NodeID(7)
@@ -30,7 +31,7 @@ type store struct {
 }
 
 func newStore(t testing.TB) *store {
-	return &store{t: t, rows: map[string][]byte{}, now: object.HLCOf(1_700_000_000_000), table: command.NewTable(command.DefaultLimits())}
+	return &store{t: t, rows: map[string][]byte{}, now: object.HLCOf(1_700_000_000_000), table: corecmd.NewTable(command.DefaultLimits())}
 }
 
 func storeKey(k object.KeyRef) string { return fmt.Sprintf("%d %s", k.DB, k.Name) }

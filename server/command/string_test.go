@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 func TestReads(t *testing.T) {
@@ -208,7 +209,7 @@ func TestEdit(t *testing.T) {
 		SETRANGE new 9223372036854775807 _ -> :0
 	`)
 	s := newStore(t)
-	s.table = command.NewTable(command.Limits{MaxString: 4})
+	s.table = corecmd.NewTable(command.Limits{MaxString: 4})
 	for _, c := range []struct{ line, want string }{
 		{"APPEND k abcdef", ":6"}, // its own size was the reader's business
 		{"APPEND k g", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)"},

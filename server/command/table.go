@@ -20,8 +20,8 @@ type Command struct {
 	// Timeout is set for a command that waits when there is nothing yet. Parse gives what it does at once, which is all that it does in a
 	// transaction; its reply is then nil, and the server tries again after each write of one of the keys.
 	Timeout Timeout
-	// notify makes the keyspace events of a write; nil: its event has the name of the command.
-	notify notifier
+	// Notify makes the keyspace events of a write; nil: its event has the name of the command.
+	Notify Notifier
 
 	// Facts are arity, flags, places of the keys and documentation.
 	Facts *resp.Command
@@ -91,7 +91,7 @@ type Limits struct {
 	FeedDB func() object.DBSet
 }
 
-func (l Limits) feedDB() object.DBSet {
+func (l Limits) FeedDatabase() object.DBSet {
 	if l.FeedDB == nil {
 		return 0
 	}

@@ -7,20 +7,20 @@ import (
 	"github.com/rondokv/rondo/resp"
 )
 
-// collectionType is what the table of commands, and the commands on keys of any type, ask a type of collection.
-type collectionType interface {
-	// commands returns the rows of its commands.
-	commands(l Limits) []Command
-	// payload returns how DUMP and RESTORE convert it.
-	payload() payloadCodec
-	// encoding returns the reply of OBJECT ENCODING. all is nil for a collection that is over the limits of Encodings.
-	encoding(k *object.KeyState, all []element) string
-	// arrange puts elements that are sorted by name into the order in which Redis keeps them.
-	arrange(all []element)
-	// scanned appends what a scan shows of an element behind its name. It keeps value.
-	scanned(dst []resp.Value, value []byte, packed bool) []resp.Value
-	// excerpt returns how a client reads about n of its elements.
-	excerpt(n int) Excerpt
+// CollectionType is what the table of commands, and the commands on keys of any type, ask a type of collection.
+type CollectionType interface {
+	// Commands returns the rows of its commands.
+	Commands(l Limits) []Command
+	// Payload returns how DUMP and RESTORE convert it.
+	Payload() PayloadCodec
+	// Encoding returns the reply of OBJECT ENCODING. all is nil for a collection that is over the limits of Encodings.
+	Encoding(k *object.KeyState, all []Element) string
+	// Arrange puts elements that are sorted by name into the order in which Redis keeps them.
+	Arrange(all []Element)
+	// Scanned appends what a scan shows of an element behind its name. It keeps value.
+	Scanned(dst []resp.Value, value []byte, packed bool) []resp.Value
+	// Excerpt returns how a client reads about n of its elements.
+	Excerpt(n int) Excerpt
 }
 
 // Excerpt says how a client reads the size and a few elements of a collection, to show them to a person.
@@ -33,8 +33,8 @@ type Excerpt struct {
 	Columns  []string // the titles of the values that Command returns for each element; none if it returns one text
 }
 
-// elementKind returns the type byte of the elements of a collection. A string or a missing key counts as an empty hash.
-func elementKind(t object.Type) byte { return cmp.Or(t.Kind(), object.SubHashField) }
+// ElementKind returns the type byte of the elements of a collection. A string or a missing key counts as an empty hash.
+func ElementKind(t object.Type) byte { return cmp.Or(t.Kind(), object.SubHashField) }
 
 // Awaited is what a waiting command takes from: the first of some keys that is of a type. While it waits it passes over those of another.
 type Awaited struct {

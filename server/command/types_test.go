@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // everyType has a line for each type: its name, which is that of its category of commands too; what makes k one of it with two parts;
@@ -208,7 +209,7 @@ var wanting = map[string]string{
 // ofType returns the commands of a category of the protocol, each with k as its key and 1 for all other arguments.
 func ofType(t *testing.T, name string) [][]string {
 	var lines [][]string
-	for _, c := range command.NewTable(command.DefaultLimits()) {
+	for _, c := range corecmd.NewTable(command.DefaultLimits()) {
 		if !slices.Contains(c.Facts.Categories.Names(), "@"+name) {
 			continue
 		}

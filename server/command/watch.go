@@ -78,7 +78,7 @@ func lastTrace(k *object.KeyState) object.HLC {
 // reply, an array of three integers a key, so that it can run on another node.
 type Watch struct {
 	Defaults
-	union union
+	union Union
 	dated bool // see DateAbsence
 }
 
@@ -86,7 +86,7 @@ type Watch struct {
 func NewWatch(keys []object.KeyRef) *Watch {
 	w := new(Watch)
 	for _, k := range keys {
-		w.union.add(k)
+		w.union.Add(k)
 	}
 	return w
 }
@@ -96,17 +96,17 @@ func (w *Watch) DateAbsence() { w.dated = true }
 
 // Reads implements Op. A version is that of all elements too.
 func (w *Watch) Reads() object.ReadSet {
-	elements := make([]object.ElementRef, len(w.union.keys))
+	elements := make([]object.ElementRef, len(w.union.Keys))
 	for i := range elements {
 		elements[i] = object.ElementRef{Key: i, Count: true}
 	}
-	return object.ReadSet{Keys: w.union.keys, Elements: elements}
+	return object.ReadSet{Keys: w.union.Keys, Elements: elements}
 }
 
 // Eval implements Op.
 func (w *Watch) Eval(in *object.Input, v *object.View, _ *object.Mutation) resp.Value {
-	versions := make([]resp.Value, 0, 3*len(w.union.keys))
-	for i := range w.union.keys {
+	versions := make([]resp.Value, 0, 3*len(w.union.Keys))
+	for i := range w.union.Keys {
 		at := v.Keys[i].Version()
 		if w.dated && at.IsZero() {
 			at = absence(in, &v.Keys[i])
@@ -118,11 +118,11 @@ func (w *Watch) Eval(in *object.Input, v *object.View, _ *object.Mutation) resp.
 
 // Versions returns what the reply of Eval says, each key once; false when it is no such reply.
 func (w *Watch) Versions(reply resp.Value) ([]Watched, bool) {
-	if reply.Kind != resp.KindArray || len(reply.Elems) != 3*len(w.union.keys) {
+	if reply.Kind != resp.KindArray || len(reply.Elems) != 3*len(w.union.Keys) {
 		return nil, false
 	}
-	watched := make([]Watched, len(w.union.keys))
-	for i, k := range w.union.keys {
+	watched := make([]Watched, len(w.union.Keys))
+	for i, k := range w.union.Keys {
 		e := reply.Elems[3*i : 3*i+3]
 		watched[i] = Watched{Key: k, Version: object.Stamp{
 			HLC: object.HLC(e[0].Int), Node: object.NodeID(e[1].Int), Inc: object.Incarnation(e[2].Int),
@@ -137,7 +137,7 @@ func (w *Watch) AppendBody(dst []byte) []byte {
 	if w.dated {
 		kind = bodyDatedWatch
 	}
-	return appendKeys(append(dst, bodyVersion, kind), w.union.keys)
+	return appendKeys(append(dst, BodyVersion, kind), w.union.Keys)
 }
 
 // watchCheck compares watched keys within a program or a batch. Its reply is 1 if a key has changed.
@@ -149,7 +149,7 @@ type watchCheck struct {
 func watchOf(watched []Watched) *watchCheck {
 	w := &watchCheck{watched: watched}
 	for i := range watched {
-		w.union.add(watched[i].Key)
+		w.union.Add(watched[i].Key)
 	}
 	return w
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/push"
 )
 
@@ -31,7 +32,7 @@ func (r *Receiver) Parse(slot object.Slot, body []byte) (request.ForwardedOp, er
 	if slot == cluster.AnySlot {
 		return r.parseSpanning(body)
 	}
-	op, err := command.NewDecoder(r.Table).ParseBody(r.Layout, slot, body)
+	op, err := corecmd.NewDecoder(r.Table).ParseBody(r.Layout, slot, body)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +40,7 @@ func (r *Receiver) Parse(slot object.Slot, body []byte) (request.ForwardedOp, er
 }
 
 func (r *Receiver) parseSpanning(body []byte) (request.ForwardedOp, error) {
-	op, err := command.NewDecoder(r.Table).ParseSpanning(body)
+	op, err := corecmd.NewDecoder(r.Table).ParseSpanning(body)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/consistency"
 )
 
@@ -293,7 +294,7 @@ func (r *runnable) overwrite() string {
 	name := commands[0].Name
 	for _, c := range commands {
 		// RESTORE is how migration tools load a server.
-		if c.Name != name || name != "restore" && !command.Overwrites(c) {
+		if c.Name != name || name != "restore" && !corecmd.Overwrites(c) {
 			return ""
 		}
 	}

@@ -9,13 +9,14 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 var _ request.Recoverable = (*Step)(nil)
 
 // hasPop reports whether any command of the step is a pop. The commands of its scripts do not count.
 func (t *Step) hasPop() bool {
-	pops := func(c command.Invocation) bool { return command.RecoveryOf(c) == command.ByRenewal }
+	pops := func(c command.Invocation) bool { return corecmd.RecoveryOf(c) == corecmd.ByRenewal }
 	switch b := withoutOptions(t.body).(type) {
 	case nil:
 		return t.Command != nil && pops(t.forwarded())
@@ -27,16 +28,16 @@ func (t *Step) hasPop() bool {
 }
 
 // recovery returns how the step's write is completed if its primary dies.
-func (t *Step) recovery() command.Recovery {
+func (t *Step) recovery() corecmd.Recovery {
 	switch b := withoutOptions(t.body).(type) {
 	case nil:
-		return command.RecoveryOf(t.forwarded())
+		return corecmd.RecoveryOf(t.forwarded())
 	case *multiBody:
 		if len(b.watched) == 0 {
-			return command.RecoveryOf(b.commands...)
+			return corecmd.RecoveryOf(b.commands...)
 		}
 	}
-	return command.NoRecovery
+	return corecmd.NoRecovery
 }
 
 // WantsReceipt implements request.Recoverable. A repeat looks at a quorum and waits for one, which proves nothing at other levels.
@@ -45,10 +46,10 @@ func (t *Step) WantsReceipt() bool {
 		return true
 	}
 	switch t.recovery() {
-	case command.ByRepeat:
+	case corecmd.ByRepeat:
 		return t.call.WriteLevel == quorum.Choice{Level: quorum.Quorum}
-	case command.ByRenewal:
-		return command.NewRenewal(t.op, 0) != nil
+	case corecmd.ByRenewal:
+		return corecmd.NewRenewal(t.op, 0) != nil
 	default:
 		return false
 	}
@@ -58,11 +59,11 @@ func (t *Step) WantsReceipt() bool {
 func (t *Step) Abandoned() bool { return t.client != nil && t.client.PeerClosed() }
 
 // Pops implements request.Recoverable.
-func (t *Step) Pops() bool { return t.recovery() == command.ByRenewal }
+func (t *Step) Pops() bool { return t.recovery() == corecmd.ByRenewal }
 
 // Renewal implements request.Recoverable.
 func (t *Step) Renewal(after object.HLC) request.ForwardedOp {
-	op := command.NewRenewal(t.op, after)
+	op := corecmd.NewRenewal(t.op, after)
 	return &Step{op: op, body: op, events: t.events}
 }
 

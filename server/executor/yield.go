@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // blockedClients is the part of a Node that knows which keys clients wait for. See cluster.Node for the contract of each method.
@@ -33,7 +34,7 @@ func (x *Executor) yieldsToWaiters() bool {
 
 // yield lets the blocked clients of a pop's keys go first, after the earlier commands have taken effect. It ignores other commands.
 func (x *Executor) yield(c command.Invocation, op command.Op) {
-	b, taken := x.shared.opt.Node, command.TakenBy(&c, op)
+	b, taken := x.shared.opt.Node, corecmd.TakenBy(&c, op)
 	keys := slices.DeleteFunc(slices.Clone(taken.Keys), func(k object.KeyRef) bool { return !x.shared.awaited(k) })
 	if len(keys) > 0 {
 		x.Settle()
@@ -67,8 +68,8 @@ func (g *Group) waitersComeBetween(next *command.Invocation, op command.Op) bool
 	if g.x.Topology.Standalone() {
 		return b.Awaited(next.Args[1])
 	}
-	popped := command.TakenBy(&g.body.commands[n-1], g.ops[n-1]).Keys != nil
-	return !popped && slices.ContainsFunc(command.TakenBy(next, op).Keys, g.x.shared.awaited)
+	popped := corecmd.TakenBy(&g.body.commands[n-1], g.ops[n-1]).Keys != nil
+	return !popped && slices.ContainsFunc(corecmd.TakenBy(next, op).Keys, g.x.shared.awaited)
 }
 
 // ServeWaiters returns when the blocked clients that the settled steps have woken have their replies. Call it before the steps are answered.
@@ -120,7 +121,7 @@ func (t *Step) pushedKeys() []object.KeyRef {
 		}
 	case t.Command == nil || !pushes(t.Command.Facts.Name):
 		return nil
-	case command.TakenBy(new(t.forwarded()), t.op).Moves:
+	case corecmd.TakenBy(new(t.forwarded()), t.op).Moves:
 		return t.op.Reads().Keys[1:]
 	}
 	return keys

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp/rdb"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 const (
@@ -107,7 +108,7 @@ func fitting(count, size int64) int {
 func (k key) writeLarge(head *command.Page, scale int) error {
 	most := scale * fitting(head.Count, head.Size)
 	whole := int64(most)
-	if command.ExportsAtOnce(head.Type) && head.Size <= atOnceBytes {
+	if corecmd.ExportsAtOnce(head.Type) && head.Size <= atOnceBytes {
 		whole += 2 * head.Count // it may have grown
 	}
 	if head.Count <= whole {
@@ -190,7 +191,7 @@ func (k key) fileKey(p *command.Page) rdb.Key {
 
 // encode writes a collection from the spool. If the spool fails, the key is written in part, and the file must not be completed.
 func (k key) encode(p *command.Page, parts []command.Section) error {
-	err := command.WriteCollection(k.out.file, k.fileKey(p), p.Type, parts)
+	err := corecmd.WriteCollection(k.out.file, k.fileKey(p), p.Type, parts)
 	if k.spool.err != nil {
 		return k.spool.err
 	}

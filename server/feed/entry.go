@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/streamcmd"
 )
 
 // entry has the names and values of a stream entry, alternating.
@@ -52,7 +53,7 @@ func entriesOf(records []outbox.Record, layout command.Layout, streams int) (_ [
 // resetEntry returns the entry that announces a gap in stream n. It names the stream as its key, because consumers expect a db and a key.
 func resetEntry(db uint8, n int, id outbox.ID) entry {
 	return entry{
-		[]byte("event"), []byte(command.FeedReset), []byte("db"), strconv.AppendUint(nil, uint64(db), 10), []byte("key"), StreamName(n),
+		[]byte("event"), []byte(streamcmd.FeedReset), []byte("db"), strconv.AppendUint(nil, uint64(db), 10), []byte("key"), StreamName(n),
 		[]byte("stamp"), AppendStamp(nil, id, 0),
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/streamcmd"
 )
 
 // Settings say where the events go.
@@ -115,8 +116,8 @@ func (s Sink) appendSome(settings *Settings, streams [][]entry, resetAfter uint6
 func (s Sink) appending(settings *Settings, n int, entries []entry, resetAfter uint64) *request.Request {
 	oldest, level := uint64(max(s.Host.Now().UnixMilli()-settings.KeepMillis, 0)), quorum.Choice{Level: quorum.Quorum}
 	key := object.KeyRef{DB: settings.DB, Name: StreamName(n)}
-	op := command.NewFeedAppend(key, oldest, entries)
-	op.SetOptions(command.FeedOptions{MaxBytes: uint64(settings.MaxBytes) / uint64(settings.Streams), ResetAfter: resetAfter})
+	op := streamcmd.NewFeedAppend(key, oldest, entries)
+	op.SetOptions(streamcmd.FeedOptions{MaxBytes: uint64(settings.MaxBytes) / uint64(settings.Streams), ResetAfter: resetAfter})
 	return &request.Request{Op: &operation{op: op}, Slot: s.Layout.Slot(key), Write: true, Atomic: true, ReadLevel: level, WriteLevel: level}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // newTestEngine returns an engine whose default clock advances by a microsecond at each reading, so a slow machine ends no script.
@@ -23,7 +24,7 @@ func newTestEngine(o Options) *Engine {
 
 // runner returns a function that runs a script command which touches no keys.
 func runner(e *Engine) func(words ...string) resp.Value {
-	table := command.NewTable(command.DefaultLimits())
+	table := corecmd.NewTable(command.DefaultLimits())
 	e.Extend(table)
 	return func(words ...string) resp.Value {
 		args := make([][]byte, len(words))

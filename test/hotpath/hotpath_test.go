@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 type op struct {
@@ -63,7 +64,7 @@ func start(b *testing.B, store *engine.Store) *cluster.Node {
 
 func benchmark(b *testing.B, keys uint32, depth int, name string) {
 	n := open(b)
-	parse := command.NewTable(command.DefaultLimits())[name].Parse
+	parse := corecmd.NewTable(command.DefaultLimits())[name].Parse
 	value := bytes.Repeat([]byte("v"), 100)
 	run := func(ops int) {
 		drive(n, parse, name == "set", ops, depth, func(int) [][]byte {

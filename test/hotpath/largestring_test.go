@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // countingStore counts the reads of large rows.
@@ -51,7 +52,7 @@ func TestLargeStringIsReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	table, tail := command.NewTable(command.Limits{MaxString: 1 << 30}), strings.Repeat("x", 2<<20)
+	table, tail := corecmd.NewTable(command.Limits{MaxString: 1 << 30}), strings.Repeat("x", 2<<20)
 	for i, step := range []struct {
 		line, want string
 		reads      int64

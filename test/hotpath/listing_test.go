@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // listedNode is a standalone node that knows its keys, and counts the reads of its listings.
@@ -33,7 +34,7 @@ const (
 )
 
 func newListedNode(t *testing.T, store *engine.Store) *listedNode {
-	n := &listedNode{t: t, table: command.NewTable(command.Limits{MaxString: 1 << 30}), keys: [2]map[string]bool{{}, {}}}
+	n := &listedNode{t: t, table: corecmd.NewTable(command.Limits{MaxString: 1 << 30}), keys: [2]map[string]bool{{}, {}}}
 	var err error
 	n.Node, err = cluster.NewNode(cluster.Options{
 		Store: store, ID: 1, Inc: 1, SlotsPerPartition: listedSlots / listedPartitions, RaiseCeiling: store.RaiseCeiling, Timeout: 5 * time.Minute,

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // BenchmarkHSet gives fields of small hashes other values: each hash is one row.
@@ -16,7 +17,7 @@ func BenchmarkHGet(b *testing.B) { benchmarkFields(b, "hget") }
 // benchmarkFields measures a command on one of ten fields of one of 4,000 hashes, 16 at once.
 func benchmarkFields(b *testing.B, name string) {
 	n := open(b)
-	parsers := command.NewTable(command.DefaultLimits())
+	parsers := corecmd.NewTable(command.DefaultLimits())
 	run := func(ops int, name string, each func(i int) int) {
 		drive(n, parsers[name].Parse, name == "hset", ops, 16, func(i int) [][]byte {
 			at := each(i)

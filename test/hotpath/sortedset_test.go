@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // A write of a member should cost about the same in a short and in a long sorted set.
@@ -14,7 +15,7 @@ func BenchmarkZAdd1000000(b *testing.B) { benchmarkMembers(b, 1e6) }
 
 func benchmarkMembers(b *testing.B, members uint32) {
 	n := open(b)
-	parse := command.NewTable(command.DefaultLimits())["zadd"].Parse
+	parse := corecmd.NewTable(command.DefaultLimits())["zadd"].Parse
 	run := func(ops, each int, member func() uint32) {
 		drive(n, parse, true, ops, 16, func(int) [][]byte {
 			args := [][]byte{[]byte("zadd"), []byte("key")}

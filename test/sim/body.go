@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	product "github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // Operations and replies travel between nodes in the product's encodings. A header tells the checks what the bytes stand for:
@@ -72,12 +73,12 @@ func (n *node) Parse(slot object.Slot, body []byte) (request.ForwardedOp, error)
 	case after != 0:
 		o.real = o.build()
 		c := &coverOp{op: o, first: product.FirstRun{After: after}, body: rest}
-		c.cover, err = product.NewDecoder(n.w.table).ParseBody(layout, slot, rest)
+		c.cover, err = corecmd.NewDecoder(n.w.table).ParseBody(layout, slot, rest)
 		return c, o.mustDecode(err)
 	case o.rec.form() == formFlush:
 		o.real = o.build()
 	default:
-		o.real, err = product.NewDecoder(o.table()).ParseBody(layout, slot, rest)
+		o.real, err = corecmd.NewDecoder(o.table()).ParseBody(layout, slot, rest)
 	}
 	return o, o.mustDecode(err)
 }
@@ -85,7 +86,7 @@ func (n *node) Parse(slot object.Slot, body []byte) (request.ForwardedOp, error)
 // parseSpanning is home.Coordinator.Parse.
 func (w *world) parseSpanning(body []byte) (_ home.Op, err error) {
 	o, _, rest := w.openBody(body)
-	o.real, err = product.NewDecoder(o.table()).ParseSpanning(rest)
+	o.real, err = corecmd.NewDecoder(o.table()).ParseSpanning(rest)
 	return o, o.mustDecode(err)
 }
 

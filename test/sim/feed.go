@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	product "github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/feed"
 )
 
@@ -212,7 +213,7 @@ func (o *sinkOp) AppendBody(dst []byte) []byte {
 }
 
 func (w *world) parseSinkOp(slot object.Slot, body []byte) (request.ForwardedOp, error) {
-	parsed, err := product.NewDecoder(w.table).ParseBody(layout, slot, body)
+	parsed, err := corecmd.NewDecoder(w.table).ParseBody(layout, slot, body)
 	if err != nil {
 		w.fail("I66 forward", -1, "an operation of the feed: %v", err)
 		return nil, err

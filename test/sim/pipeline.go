@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	product "github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // pipeline is the commands that a client has sent together, and the connection that runs them. Package order decides which commands overlap
@@ -116,7 +116,7 @@ func (p *pipeline) describe(i int) order.Step {
 	}
 	if calls := (speller{key: key}).spell(&c.command); c.scripted {
 		s.Reach = order.Unknown
-	} else if product.Overwrites(calls...) {
+	} else if corecmd.Overwrites(calls...) {
 		s.Overwrite = calls[0].Name
 	}
 	s.Class = 1 + slices.IndexFunc(p.commands, func(o piped) bool { return o.levels == c.levels })

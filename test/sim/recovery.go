@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/datatype/object"
 	product "github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 const keepReceipts = 10 * time.Second
@@ -69,14 +70,14 @@ func (o *op) Abandoned() bool { return o.rec.id%leavingClients == 1 && !o.w.plan
 // WantsReceipt implements request.Recoverable.
 func (o *op) WantsReceipt() bool {
 	if o.w.plan.isStrict(o.rec) {
-		return product.RecoveryOf(o.action(0).calls...) != product.NoRecovery
+		return corecmd.RecoveryOf(o.action(0).calls...) != corecmd.NoRecovery
 	}
 	c := &o.rec.commands[0]
 	return o.w.plan.keys[c.key].receipts && len(o.rec.commands) == 1 && (c.verb == verbSet || c.verb == verbPop)
 }
 
 // Pops implements request.Recoverable.
-func (o *op) Pops() bool { return product.RecoveryOf(o.action(0).calls...) == product.ByRenewal }
+func (o *op) Pops() bool { return corecmd.RecoveryOf(o.action(0).calls...) == corecmd.ByRenewal }
 
 // Renewal implements request.Recoverable.
 func (o *op) Renewal(after object.HLC) request.ForwardedOp { return o.Repeat(after, nil) }
@@ -107,7 +108,7 @@ func (o *coverOp) prepare() {
 	calls := o.action(0).calls
 	write := parse(o.w.table, calls)
 	if o.Pops() {
-		renewal := product.NewRenewal(write, o.first.After)
+		renewal := corecmd.NewRenewal(write, o.first.After)
 		o.cover, o.body = renewal, renewal.AppendBody(nil)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	product "github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
 // phase is how far a run has come.
@@ -117,7 +118,7 @@ func newWorld(seed uint64, c Config) *world {
 	p.tagKeys()
 	w := &world{plan: p, network: p.rng("network"), disk: p.rng("disk"), questions: p.rng("questions"), trace: newTrace(c.Trace), opsLeft: p.ops}
 	w.offers = p.rng("offers")
-	w.table = product.NewTable(product.DefaultLimits())
+	w.table = corecmd.NewTable(product.DefaultLimits())
 	w.orders, w.chaser = p.rng("orders"), transactor{w, p.rng("chaser")}
 	if p.has(featureDisks) {
 		w.disks = &diskFaults{w: w, r: p.rng("disks")}

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/causal"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/test/servertest"
 )
@@ -299,7 +300,7 @@ func TestSiblingCommandsAreListed(t *testing.T) {
 
 // Over maxmemory a client can still read and remove siblings.
 func TestSiblingsOverMaxmemory(t *testing.T) {
-	table := command.NewTable(command.Limits{Full: func() bool { return true }})
+	table := corecmd.NewTable(command.Limits{Full: func() bool { return true }})
 	for words, refused := range map[string]bool{"set k v ctx c": true, "delctx k c": false, "getctx k": false} {
 		args := bytes.Fields([]byte(words))
 		if op, _ := table[string(args[0])].Parse(args, 0); op == nil || command.OverLimit(op) != refused {
@@ -343,7 +344,7 @@ func TestRepeatedDeleteKeepsASibling(t *testing.T) {
 	k := object.KeyState{KeepsSiblings: true}
 	k.Apply(&object.Change{PutSibling: true, Bytes: []byte("unseen")}, object.Stamp{HLC: 5, Node: 2, Inc: 1})
 	k.Apply(&object.Change{DropSiblings: true, HasContext: true, SetExpiry: true}, object.Stamp{HLC: 8, Node: 1, Inc: 1})
-	del, _ := command.NewTable(command.DefaultLimits())["del"].Parse(bytes.Fields([]byte("del "+cart)), 0)
+	del, _ := corecmd.NewTable(command.DefaultLimits())["del"].Parse(bytes.Fields([]byte("del "+cart)), 0)
 	repeat := command.NewRepeat(del, command.FirstRun{After: 7, Primary: 1, First: 8, Last: 8, Reply: resp.Int(1)})
 	var m object.Mutation
 	if reply := repeat.Eval(&object.Input{}, &object.View{Keys: []object.KeyState{k}}, &m); !reply.IsError() || len(m.Changes) > 0 {

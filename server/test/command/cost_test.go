@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/test/costtable"
 	"github.com/rondokv/rondo/test/memstore"
 	"github.com/rondokv/rondo/test/servertest"
@@ -392,7 +393,7 @@ func TestCostPage(t *testing.T) {
 }
 
 func TestCostTableHasEveryCommand(t *testing.T) {
-	missing := command.NewTable(command.DefaultLimits())
+	missing := corecmd.NewTable(command.DefaultLimits())
 	for _, key := range readCostKeys(t) {
 		for _, line := range key.Lines {
 			for _, step := range line.Steps {

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -126,7 +127,7 @@ func TestExpiryDuringScript(t *testing.T) {
 		{adding("ZADD", 0, 600), "PEXPIRE " + expiresIn, "ZCARD", "ZCOUNT -inf +inf"},
 		{adding("HSET", 0, 1), "HPEXPIRE " + expiresIn + " FIELDS 1 e0", "HEXISTS e0", "HLEN"},
 	}
-	table := command.NewTable(command.DefaultLimits())
+	table := corecmd.NewTable(command.DefaultLimits())
 	for _, tc := range cases {
 		synctest.Test(t, func(t *testing.T) {
 			w, moveClocks := servertest.NewClusterWithClock(t, 1)

@@ -21,6 +21,7 @@ import (
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/test/servertest"
 )
@@ -251,7 +252,7 @@ func TestScriptsExplore(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3)
 		key := object.KeyRef{Name: []byte("{t}")}
 		node := w.Servers[w.Ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1].Node
-		table, times := command.NewTable(command.DefaultLimits()), 0
+		table, times := corecmd.NewTable(command.DefaultLimits()), 0
 		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
 			times++
 			sum := int64(0)

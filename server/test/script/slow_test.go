@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -37,7 +38,7 @@ func TestScriptDeletesItsOwnEntry(t *testing.T) {
 		key := object.KeyRef{Name: []byte("s")}
 		r := w.Servers[w.Ring.Lookup(ring.Slot(command.Slot(key.Name)))[0]-1]
 		r.DialForward().Want(`"1-0"`, "XADD", "s", "1", "f", "v")
-		table, runs := command.NewTable(command.DefaultLimits()), 0
+		table, runs := corecmd.NewTable(command.DefaultLimits()), 0
 		p := command.NewProgram([]object.KeyRef{key}, func(s *command.Steps) resp.Value {
 			runs++
 			moveClocks() // the next run is in another millisecond

@@ -1,0 +1,186 @@
+package corecmd
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
+)
+
+// twoKeys is the read set of an operation from key 0 to key 1, which are one when both are the same.
+type twoKeys struct {
+	command.Defaults
+	keys [2]object.KeyRef
+	same bool
+}
+
+func fromTo(from, to object.KeyRef) twoKeys {
+	return twoKeys{keys: [2]object.KeyRef{from, to}, same: from.DB == to.DB && bytes.Equal(from.Name, to.Name)}
+}
+
+// Reads implements Op.
+func (o *twoKeys) Reads() object.ReadSet {
+	if o.same {
+		return object.ReadSet{Keys: o.keys[:1]}
+	}
+	return object.ReadSet{Keys: o.keys[:]}
+}
+
+// transfer is RENAME, RENAMENX, COPY and MOVE: https://redis.io/commands/rename. Key 1 becomes what key 0 shows, expiry and all, as a write of
+// now: a counter arrives as its sum. It sees all elements of key 0. Those of key 1 it clears unseen. Renaming a key to itself writes nothing.
+type transfer struct {
+	twoKeys
+	command.Tally
+	whole   [1]object.ElementRef // of key 0
+	replace bool                 // a target that exists is overwritten
+	copies  bool                 // the source stays
+	renames bool                 // a missing source is an error
+}
+
+func wholeSource() [1]object.ElementRef {
+	return [1]object.ElementRef{{Long: true, InView: true, Bulk: true}}
+}
+
+// Reads implements Op.
+func (o *transfer) Reads() object.ReadSet {
+	r := o.twoKeys.Reads()
+	if !o.same {
+		r.Elements = o.whole[:]
+	}
+	return r
+}
+
+// Eval implements Op.
+func (o *transfer) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	from := &v.Keys[0]
+	o.LookUp(from)
+	switch {
+	case !from.Exists() && o.renames:
+		return resp.ErrNoSuchKey.Value()
+	case !from.Exists(), !o.replace && (o.same || v.Keys[1].Exists()):
+		return resp.Int(0)
+	case !o.same:
+		replaceValue(m, 1, &v.Keys[1], from)
+		if !o.copies {
+			m.Delete(0)
+		}
+	}
+	if o.renames && o.replace {
+		return resp.OK()
+	}
+	return resp.Int(1)
+}
+
+// notifyTransfer is the notifier of a transfer, whose events are verb_from and verb_to.
+func notifyTransfer(verb string) command.Notifier {
+	from, to := verb+"_from", verb+"_to"
+	return func(o *command.Noting, ts []command.Touch) {
+		ts[1].Before = false // Redis removes the old target before it adds the new one
+		o.Appear(&ts[1])
+		if ts[0].Changed {
+			o.Add(command.EventGeneric, from, &ts[0])
+		}
+		o.Add(command.EventGeneric, to, &ts[1])
+	}
+}
+
+// renaming parses RENAME, which replaces the target, and RENAMENX.
+func renaming(replace bool) command.Parser {
+	return func(args [][]byte, db uint8) (command.Op, resp.Value) {
+		keys := fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: db, Name: args[2]})
+		return &transfer{twoKeys: keys, whole: wholeSource(), replace: replace, renames: true}, resp.Value{}
+	}
+}
+
+// copyValue makes key to what from shows. REQUIRES: from exists.
+func copyValue(m *object.Mutation, to int, from *object.KeyState) {
+	if from.Type() == object.TypeString {
+		t, _ := from.Text()
+		m.Set(to, t.Slice(), from.ExpireAt())
+		return
+	}
+	if encoded := object.Encoded(from); encoded == nil {
+		copyElements(m, to, from)
+	} else if len(from.Elements) == 0 || m.Budget.Take(encoded.Size().Bytes) {
+		m.Fill(to, object.Contents(from))
+	}
+	// The expiry comes last: when it has passed before the mutation is stamped, it takes the elements along.
+	if at := from.ExpireAt(); at != 0 {
+		m.Expire(to, at)
+	}
+}
+
+// copyElements replaces key to with the elements in the view of from.
+func copyElements(m *object.Mutation, to int, from *object.KeyState) {
+	shown, first := from.Type(), len(m.Changes)
+	if !m.Fits(from.Alive() * command.ChangeCost) {
+		return
+	}
+	m.Changes = slices.Grow(m.Changes, from.Alive()+3) // with the clear, the expiry and the removal of the source
+	m.ClearOld(to, 0)
+	for i := range from.Elements {
+		e := &from.Elements[i]
+		if object.TypeOfKind(e.Sub[0]) != shown {
+			continue
+		}
+		if v, at, ok := from.Shown(e); ok {
+			m.SetElementUntil(to, e.Sub, v, at)
+		}
+	}
+	m.Fold(first)
+}
+
+// parseCopy parses COPY: https://redis.io/commands/copy
+func parseCopy(args [][]byte, db uint8) (command.Op, resp.Value) {
+	o := &transfer{whole: wholeSource(), copies: true}
+	into := int64(db)
+	for i := 3; i < len(args); i++ {
+		switch {
+		case command.IsWord(args[i], "replace"):
+			o.replace = true
+		case command.IsWord(args[i], "db") && i+1 < len(args):
+			i++
+			var err resp.Error
+			if into, err = parseDatabase(args[i]); err != "" {
+				return nil, err.Value()
+			}
+		default:
+			return nil, resp.ErrSyntax.Value()
+		}
+	}
+	if into == int64(db) && bytes.Equal(args[1], args[2]) {
+		return nil, resp.ErrSameObject.Value()
+	}
+	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: uint8(into), Name: args[2]})
+	return o, resp.Value{}
+}
+
+func parseDatabase(arg []byte) (int64, resp.Error) {
+	n, ok := resp.ParseInt(arg)
+	switch {
+	case !ok:
+		return 0, resp.ErrNotInteger
+	case n < math.MinInt32 || n > math.MaxInt32:
+		return 0, resp.NotInRange(math.MinInt32, math.MaxInt32)
+	case n < 0 || n >= object.DBCount:
+		return 0, resp.ErrDBIndex
+	}
+	return n, ""
+}
+
+// parseMove parses MOVE, which takes a key to another database: https://redis.io/commands/move
+func parseMove(args [][]byte, db uint8) (command.Op, resp.Value) {
+	into, err := parseDatabase(args[2])
+	switch {
+	case err != "":
+		return nil, err.Value()
+	case into == int64(db):
+		return nil, resp.ErrSameObject.Value()
+	}
+	o := &transfer{whole: wholeSource()}
+	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: uint8(into), Name: args[1]})
+	return o, resp.Value{}
+}
