@@ -30,6 +30,7 @@ func ParseTwoInts(first, second []byte) (a, b int64, ok bool) {
 // DeadlineForm says how an argument tells a time.
 type DeadlineForm uint8
 
+// The forms of a deadline.
 const (
 	NoDeadline   DeadlineForm = iota
 	AfterSeconds              // EX
@@ -41,6 +42,7 @@ const (
 // Relative reports whether the time counts from now.
 func (f DeadlineForm) Relative() bool { return f == AfterSeconds || f == AfterMillis }
 
+// Seconds reports whether the unit is seconds, not milliseconds.
 func (f DeadlineForm) Seconds() bool { return f == AfterSeconds || f == AtSeconds }
 
 // DeadlineWord reads the name of an expiry option.
@@ -112,6 +114,7 @@ func (e *ExpiryOption) Take(args [][]byte, other string) int {
 	return 0
 }
 
+// Deadline parses the argument of the option. The error names the command.
 func (e *ExpiryOption) Deadline(command string) (Deadline, resp.Error) {
 	if e.Form == NoDeadline {
 		return Deadline{}, ""

@@ -125,8 +125,10 @@ func appendKeys(dst []byte, keys []object.KeyRef) []byte {
 	return dst
 }
 
+// AppendKey appends a key in the form of a body.
 func AppendKey(dst []byte, k object.KeyRef) []byte { return AppendBytes(append(dst, k.DB), k.Name) }
 
+// AppendBytes appends the length of b as a uvarint, and then b.
 func AppendBytes[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
@@ -305,6 +307,7 @@ func (r *BodyReader) multi() Op {
 	return NewTransaction(ops, watched)
 }
 
+// Key reads a key that AppendKey has written.
 func (r *BodyReader) Key() object.KeyRef { return object.KeyRef{DB: r.db(), Name: r.argument()} }
 
 func (r *BodyReader) keys() []object.KeyRef {

@@ -48,6 +48,7 @@ func (l Limits) PackLimit(t object.Type) (PackLimit, bool) {
 	return PackLimit{}, false
 }
 
+// Packs reports whether the elements are within the limit.
 func (p PackLimit) Packs(all []Element) bool {
 	return len(all) <= p.Entries && !slices.ContainsFunc(all, func(e Element) bool {
 		return int64(max(len(e.Name), len(e.Value))) > p.Bytes

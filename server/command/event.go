@@ -286,6 +286,7 @@ func (t *Touch) note(c *object.Change) {
 	t.Counted = t.Counted || c.Add
 }
 
+// Add adds an event for a key, if its class is wanted.
 func (o *Noting) Add(class EventClass, name string, t *Touch) {
 	if o.Wanted&class != 0 {
 		o.events = append(o.events, Event{Class: class, Name: name, Key: t.key})

@@ -45,6 +45,7 @@ func notedBy(op Op) *Tally {
 // BeginLookups forgets an earlier evaluation.
 func (t *Tally) BeginLookups() { *t = Tally{noted: true} }
 
+// AddLookup counts a key as found or missed.
 func (t *Tally) AddLookup(k *object.KeyState) {
 	if k.Exists() {
 		t.hits++

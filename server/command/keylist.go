@@ -11,6 +11,7 @@ type OneKey struct {
 	Keys [1]object.KeyRef
 }
 
+// OnKey returns the read set of one key.
 func OnKey(name []byte, db uint8) OneKey {
 	return OneKey{Keys: [1]object.KeyRef{{DB: db, Name: name}}}
 }
@@ -31,6 +32,7 @@ type KeyOp struct {
 	eval  EvalKey
 }
 
+// NewKeyOp returns an operation on a key of type t, or of any type if t is TypeNone.
 func NewKeyOp(t object.Type, name []byte, db uint8, eval EvalKey) *KeyOp {
 	return &KeyOp{OneKey: OnKey(name, db), shows: t, eval: eval}
 }

@@ -69,6 +69,7 @@ func NewSeeking(key []byte, db uint8, eval func(r KeyRows) resp.Value) *Seeking 
 	return SeekingKeys([]object.KeyRef{{DB: db, Name: key}}, func(s *Seeking) resp.Value { return eval(KeyRows{s, 0}) })
 }
 
+// SeekingKeys returns an operation on several keys, no two of them equal.
 func SeekingKeys(keys []object.KeyRef, eval func(s *Seeking) resp.Value) *Seeking {
 	return &Seeking{keys: keys, eval: eval, rows: make(map[namedElement]soughtRow), round: 1}
 }
@@ -82,6 +83,7 @@ func (s *Seeking) Expect(sub []byte) *Seeking {
 	return s
 }
 
+// AppendReaders appends the rows that the readers of all keys need.
 func (s *Seeking) AppendReaders(dst []object.ElementRef) []object.ElementRef {
 	for key := range s.readers {
 		dst = s.readers[key].Reads(dst, key)
@@ -177,8 +179,10 @@ type KeyRows struct {
 	Key int
 }
 
+// State returns the key as the view has it, without the writes of the operation.
 func (r KeyRows) State() *object.KeyState { return &r.v.Keys[r.Key] }
 
+// Notify adds a keyspace event for the key.
 func (r KeyRows) Notify(event string) { r.events = append(r.events, soughtEvent{r.Key, event}) }
 
 // Get returns a live element.
@@ -233,10 +237,12 @@ func (r KeyRows) inRange(sub []byte, exactly bool) bool {
 	return false
 }
 
+// Set writes an element.
 func (r KeyRows) Set(sub, value []byte) {
 	r.Change(object.Change{Key: r.Key, SetElement: true, Sub: sub, Bytes: value})
 }
 
+// Drop deletes an element.
 func (r KeyRows) Drop(sub []byte) { r.Change(object.Change{Key: r.Key, DropElement: true, Sub: sub}) }
 
 // Change replaces an earlier change of the same row. The stored version is read even if it is deleted, since the key's summary counts it.
@@ -423,6 +429,7 @@ func (s *Seeking) WithEntries() *Seeking {
 // EntryReader returns the Reader of a key. REQUIRES: withEntries was called.
 func (s *Seeking) EntryReader(key int) *stream.Reader { return s.readers[key].(*stream.Reader) }
 
+// Open returns the key as a stream.
 func (r KeyRows) Open() *stream.Stream { return stream.Open(r.In, r.v, r.Key) }
 
 // Entries runs read, which returns false if the view lacks something for the key's Reader.

@@ -91,6 +91,7 @@ type Limits struct {
 	FeedDB func() object.DBSet
 }
 
+// FeedDatabase returns the database of the change feed, or the empty set.
 func (l Limits) FeedDatabase() object.DBSet {
 	if l.FeedDB == nil {
 		return 0

@@ -15,7 +15,7 @@ func Rondo() Rules {
 		Pure: []string{
 			"deploy/controller/decide", "bench/ycsb", "bench/zipf", "node/reach", "node/sentinel/choice",
 			"migrate/selection", "migrate/translate", "backup/archive", "backup/schedule",
-			"server/causal", "server/command", "server/feed", "server/rights", "resp/...",
+			"server/causal", "server/command/...", "server/feed", "server/rights", "resp/...",
 			"cluster/operation", "cluster/operation/home", "cluster/operation/multiread", "cluster/operation/recovery",
 			"cluster/operation/span", "cluster/operation/turn", "cluster/maintain/bulkload",
 			"cluster/dynamo/...", "cluster/rows/...", "cluster/route/...", "cluster/quorum", "cluster/ring/...", "cluster/clock/timing",
