@@ -25,7 +25,7 @@ func (r *scheduleRole) start(ctx context.Context, n *Node) {
 		s := n.outbox.archive.Status()
 		return s.Baseless || s.Ended
 	}
-	r.running.Go(func() { n.api.RunSchedule(ctx, settings, stalled) })
+	r.running.Go(func() { n.backups.RunSchedule(ctx, settings, stalled) })
 }
 
 // stop lets no more jobs begin, and does not wait.

@@ -100,7 +100,7 @@ func (n *Node) ownFigures() []figure {
 	for _, db := range n.core.Keyspace().Databases() {
 		keys += db.Keys
 	}
-	backups := n.api.BackupFigures()
+	backups := n.backups.Figures()
 	return []figure{build, figureOf("keys", "Keys of which this node stores a replica, in all databases.", keys),
 		figureOf("partitions_closed", "Partitions that this node cannot open.", n.core.ClosedPartitions()),
 		figureOf("partitions_closed_without_quorum", "Partitions that this node cannot open, and that other nodes cannot serve at QUORUM.", n.api.ClosedWithoutQuorum(n.core)),

@@ -99,6 +99,7 @@ type Node struct {
 	meter     *usage.Meter
 	conflicts *conflict.Monitor
 	api       *adminhttp.API
+	backups   *adminhttp.Runner
 	restorer  *restorer.Restorer
 	console   *console.Console
 	events    server.KeyEvents
@@ -234,21 +235,24 @@ func (n *Node) openAdmin(cfg conf.Config) {
 	n.restorer = n.newRestorer(cfg, storage)
 	host, _, _ := net.SplitHostPort(n.advertise) // newServer reports a malformed address
 	n.gate = login.NewGate(n.serving.Load, host)
-	n.api = adminhttp.New(adminhttp.Options{
-		Log: n.log, Store: n.store, State: n.state, Meter: n.meter, Gate: n.gate,
-		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
+	n.backups = adminhttp.NewRunner(adminhttp.RunnerOptions{
+		Log: n.log, Store: n.store, Name: n.description.Name, Advertise: n.advertise, ClusterName: cfg.ClusterName,
+		Standalone: n.state == nil, Membership: n.connected.Load, Serving: n.servingCore, Restoring: n.restorer.Downloading,
 		Backup: backup.Taking{Program: n.version, Dir: cfg.Dir},
 		BackedUp: func() {
 			if n.serving.Load() != nil {
 				n.outbox.archive.BackedUp()
 			}
 		},
-		BackupRate:  func() int64 { return n.settings.current().TransferRate },
-		BackupKeep:  func() time.Duration { return n.settings.current().BackupKeep },
-		BackupTo:    cfg.BackupTo,
-		Storage:     storage,
-		Restorer:    n.restorer,
-		ClusterName: cfg.ClusterName,
+		BackupRate: func() int64 { return n.settings.current().TransferRate },
+		BackupKeep: func() time.Duration { return n.settings.current().BackupKeep },
+		BackupTo:   cfg.BackupTo,
+		Storage:    storage,
+	})
+	n.api = adminhttp.New(adminhttp.Options{
+		Log: n.log, Store: n.store, State: n.state, Meter: n.meter, Gate: n.gate,
+		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
+		Backups: n.backups, Restorer: n.restorer, BackupTo: cfg.BackupTo, EncryptsBackups: len(storage.PublicKeys) > 0,
 		Membership:  n.connected.Load,
 		Description: n.description,
 		Topology:    func() *topology.Topology { return n.members.Topology() },
@@ -259,6 +263,14 @@ func (n *Node) openAdmin(cfg conf.Config) {
 		NeedsLocalQuorum: func() bool { return needsLocalQuorum(n.settings.current()) },
 	})
 	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Gate: n.gate})
+}
+
+// servingCore returns nil until the node serves clients.
+func (n *Node) servingCore() *cluster.Node {
+	if n.serving.Load() == nil {
+		return nil
+	}
+	return n.core
 }
 
 // adminRoutes adds /quorumz, the admin API and the console to the routes of the admin port.
@@ -404,7 +416,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 			return parse(slot, body)
 		}
 		o.Handlers = server.ScriptHandlers(n.scripts)
-		o.Handlers[ask.Backup] = n.api.AnswerBackup
+		o.Handlers[ask.Backup] = n.backups.Answer
 		o.Handlers[ask.Restore] = n.restorer.Answer
 		o.Handlers[ask.Tier] = n.api.AnswerTier
 		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity

@@ -190,6 +190,7 @@ func (n *Node) release(ctx context.Context) error {
 	n.core.Close()
 	n.restorer.Close()
 	n.api.Close()
+	n.backups.Close()
 	if err := n.store.Writable(); n.embedded && errors.Is(err, engine.ErrFatal) {
 		return err // Pebble cannot be closed and may still write, so the directory must stay locked
 	}
@@ -228,6 +229,7 @@ func (n *Node) abortStart(ctx context.Context) error {
 	if n.api != nil {
 		n.restorer.Close()
 		n.api.Close()
+		n.backups.Close()
 	}
 	if n.store != nil {
 		n.noteDeparture()

@@ -6,14 +6,13 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/admin/restorer"
 	"github.com/rondokv/rondo/admin/usage"
-	"github.com/rondokv/rondo/backup"
-	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/member/gossip"
@@ -32,16 +31,12 @@ type Options struct {
 
 	Advertise, Forward string // the addresses for clients
 	Description        gossip.Description
-	Replicas           int                  // the setting replicas
-	MemoryLimit        int64                // the setting memory.limit
-	Backup             backup.Taking        // the settings of every backup; the API sets Name, Rate and Progress
-	BackedUp           func()               // is called when a backup in a repository has finished; it may be nil, and must not block
-	BackupRate         func() int64         // the current transfer.rate
-	BackupKeep         func() time.Duration // the current backup.keep
-	BackupTo           string               // the setting backup.to
-	Storage            repository.Options   // how this node reaches S3
-	ClusterName        string               // the setting cluster.name
-	NeedsLocalQuorum   func() bool          // see adminapi.Ring; nil: false
+	Replicas           int         // the setting replicas
+	MemoryLimit        int64       // the setting memory.limit
+	BackupTo           string      // the setting backup.to
+	EncryptsBackups    bool        // backup.public-keys is set
+	NeedsLocalQuorum   func() bool // see adminapi.Ring; nil: false
+	Backups            *Runner
 	Restorer           *restorer.Restorer
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.
@@ -55,26 +50,21 @@ type Options struct {
 // API is the admin API of one node.
 type API struct {
 	node    Options
-	backups *backups
-	history *backupHistory
 	advice  adviceCache
 	watched watched
+
+	backupStarter atomic.Value // starterOf the request to this node that started the last backup
 }
 
 // New returns the API of a node. Close it before the store.
 func New(o Options) *API {
-	api := &API{node: o, backups: newBackups(), history: openBackupHistory(o.Store, o.Log), watched: watched{started: time.Now()}}
-	api.unstage() // after a crash during an upload
+	api := &API{node: o, watched: watched{started: time.Now()}}
 	api.watched.recorder.start(api.sample)
 	return api
 }
 
-// Close cancels a running backup and waits for it.
-func (api *API) Close() {
-	api.watched.recorder.close()
-	api.backups.end()
-	api.backups.done.Wait()
-}
+// Close stops the recording of the node's figures.
+func (api *API) Close() { api.watched.recorder.close() }
 
 // Register adds the handlers to mux.
 func (api *API) Register(mux *http.ServeMux) {

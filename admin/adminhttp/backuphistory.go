@@ -17,19 +17,19 @@ const (
 	runningFlag  = "backup-running"
 )
 
-// BackupFigures are the outcomes of the backups that a node has led or taken part in. A backup to a repository succeeds when it is
+// Figures are the outcomes of the backups that a node has led or taken part in. A backup to a repository succeeds when it is
 // finished with all members. A local backup succeeds when this node's part is done.
-type BackupFigures struct {
+type Figures struct {
 	LastSuccess int64 // in Unix seconds; 0 if none is known
 	LastFailed  bool  // a backup has failed since the last success
 	Failures    int64 // since the node started
 	Configured  bool  // backup.to is set
 }
 
-// BackupFigures returns the outcomes so far.
-func (api *API) BackupFigures() BackupFigures {
-	h := api.history
-	return BackupFigures{LastSuccess: h.lastSuccess.Load(), LastFailed: h.lastFailed.Load(), Failures: h.failures.Load(), Configured: api.node.BackupTo != ""}
+// Figures returns the outcomes so far.
+func (r *Runner) Figures() Figures {
+	h := r.history
+	return Figures{LastSuccess: h.lastSuccess.Load(), LastFailed: h.lastFailed.Load(), Failures: h.failures.Load(), Configured: r.node.BackupTo != ""}
 }
 
 // backupHistory records the outcomes of backups.
@@ -88,20 +88,19 @@ func (h *backupHistory) save(name string, value []byte) {
 }
 
 // noteFinished learns that the repository has the record of a backup.
-func (api *API) noteFinished(id string) {
-	b := api.backups
-	b.mu.Lock()
-	news := b.upload != nil && b.upload.Backup.ID == id && !b.last.Finished // several members may report it
-	whole := news && len(b.upload.Backup.Missing) == 0
-	b.last.Finished = b.last.Finished || news
-	b.mu.Unlock()
-	if news && api.node.BackedUp != nil {
-		api.node.BackedUp()
+func (r *Runner) noteFinished(id string) {
+	r.mu.Lock()
+	news := r.upload != nil && r.upload.Backup.ID == id && !r.last.Finished // several members may report it
+	whole := news && len(r.upload.Backup.Missing) == 0
+	r.last.Finished = r.last.Finished || news
+	r.mu.Unlock()
+	if news && r.node.BackedUp != nil {
+		r.node.BackedUp()
 	}
 	switch {
 	case whole:
-		api.history.succeeded()
+		r.history.succeeded()
 	case news:
-		api.history.failed()
+		r.history.failed()
 	}
 }

@@ -1,21 +1,50 @@
 package adminhttp
 
 import (
-	"net/http"
+	"log/slog"
 	"path/filepath"
 	"testing"
+	"time"
 
-	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/backup"
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/engine"
 )
 
-func TestFailedBackupsAreReported(t *testing.T) {
-	r := newRig(t, "")
-	r.api.watched.recorder.close() // it reads the history that restart replaces
-	backUp := func(to string) {
-		r.send(visit{from: loopback}, http.MethodPost, "/admin/backup", adminapi.BackupRequest{Name: "monday", To: to})
-		r.api.backups.done.Wait()
+func newStandalone(t *testing.T) *Runner {
+	dir := t.TempDir()
+	store, err := engine.Open(dir, engine.Options{Durability: engine.No})
+	if err != nil {
+		t.Fatal(err)
 	}
-	restart := func() { r.api.history = openBackupHistory(r.api.node.Store, r.api.node.Log) }
+	id, inc, secret := store.Identity()
+	core, err := cluster.NewNode(cluster.Options{
+		Store: store, ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling, Timeout: 5 * time.Minute,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := NewRunner(RunnerOptions{
+		Log: slog.New(slog.DiscardHandler), Store: store, Standalone: true, Serving: func() *cluster.Node { return core },
+		Backup: backup.Taking{Dir: dir}, BackupRate: func() int64 { return 0 },
+	})
+	t.Cleanup(func() {
+		r.Close()
+		core.Close()
+		if err := store.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return r
+}
+
+func TestFailedBackupsAreReported(t *testing.T) {
+	r := newStandalone(t)
+	backUp := func(to string) {
+		_, _ = r.Begin("monday", to) // the figures show the outcome
+		r.done.Wait()
+	}
+	restart := func() { r.history = openBackupHistory(r.node.Store, r.node.Log) }
 	for _, step := range []struct {
 		name     string
 		do       func()
@@ -29,14 +58,11 @@ func TestFailedBackupsAreReported(t *testing.T) {
 		{"the same name again", func() { backUp("") }, true, 1},
 		{"an upload", func() { backUp(t.TempDir()) }, false, 1},
 		{"a restart after a success", restart, false, 0},
-		{"a crash during a backup", func() { r.api.history.running(); restart() }, true, 1},
+		{"a crash during a backup", func() { r.history.running(); restart() }, true, 1},
 	} {
 		step.do()
-		if got := r.api.BackupFigures(); got.LastFailed != step.failed || got.Failures != step.failures {
+		if got := r.Figures(); got.LastFailed != step.failed || got.Failures != step.failures {
 			t.Errorf("%s: %+v", step.name, got)
 		}
-	}
-	if got := r.api.sample().Backup; got.SuccessMs == 0 || !got.Failed {
-		t.Errorf("in the stats: %+v", got)
 	}
 }

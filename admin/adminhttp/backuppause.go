@@ -41,15 +41,15 @@ const (
 )
 
 // leadCompaction waits until the members that are short of disk space have freed their dead rows, which the backup would keep.
-func (api *API) leadCompaction(ctx context.Context, automatic bool) {
-	if l, _ := api.backups.line(""); l.InProgress() {
+func (r *Runner) leadCompaction(ctx context.Context, automatic bool) {
+	if l, _ := r.line(""); l.InProgress() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, adminapi.CompactTimeout)
 	defer cancel()
-	defer context.AfterFunc(api.backups.stop, cancel)()
+	defer context.AfterFunc(r.stop, cancel)()
 	for step := stepCompact; ctx.Err() == nil; step = stepProbe {
-		p, err := api.askBackup(adminapi.BackupRequest{Step: step, Automatic: automatic})
+		p, err := r.askBackup(adminapi.BackupRequest{Step: step, Automatic: automatic})
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Compacting }) {
 			return
 		}
@@ -58,34 +58,34 @@ func (api *API) leadCompaction(ctx context.Context, automatic bool) {
 }
 
 // leadBackup begins a local backup of all members.
-func (api *API) leadBackup(name string) (adminapi.BackupStatus, error) {
-	if l, _ := api.backups.line(name); l.Name == name && l.ID == "" && l.InProgress() {
-		return api.askBackup(adminapi.BackupRequest{Name: name}) // the command came twice
+func (r *Runner) leadBackup(name string) (adminapi.BackupStatus, error) {
+	if l, _ := r.line(name); l.Name == name && l.ID == "" && l.InProgress() {
+		return r.askBackup(adminapi.BackupRequest{Name: name}) // the command came twice
 	}
-	p, err := api.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe})
+	p, err := r.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe})
 	if err != nil {
 		return p, err
 	}
-	return api.leadSteps(adminapi.BackupRequest{Name: name}, p)
+	return r.leadSteps(adminapi.BackupRequest{Name: name}, p)
 }
 
 // leadSteps makes all members begin the backup of req. It pauses transactions if p, the answer to a probe, shows that all live members can
 // take part. Otherwise each member runs barriers.
-func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (_ adminapi.BackupStatus, err error) {
+func (r *Runner) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (_ adminapi.BackupStatus, err error) {
 	name, down := req.Name, p.Missing
-	_, m := api.progress()
+	m := r.ringMember()
 	if why := cmp.Or(stepError(&p, stepProbe, down), majorityError(m, &p)); why != nil || len(p.Nodes) == 1 {
 		if why != nil {
-			api.node.Log.Warn("the backup does not pause transactions, and may contain a part of one", "reason", why)
+			r.node.Log.Warn("the backup does not pause transactions, and may contain a part of one", "reason", why)
 		}
-		return api.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Begin: true})
+		return r.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Begin: true})
 	}
 	if majorityError(m, closedAsMissing(&p)) != nil { // the pause still protects the other partitions
-		api.node.Log.Warn("the backup may contain a part of a transaction, because nodes cannot open some partitions", "next", "run rondo status")
+		r.node.Log.Warn("the backup may contain a part of a transaction, because nodes cannot open some partitions", "next", "run rondo status")
 	}
 	finish, began := adminapi.BackupRequest{Name: name, ID: req.ID, Step: stepFinish}, time.Now()
 	for _, step := range []string{stepPause, stepQuiet, stepCopy, stepResume} {
-		if p, err = api.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Step: step}); err == nil {
+		if p, err = r.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Step: step}); err == nil {
 			err = stepError(&p, step, down)
 		}
 		if err != nil {
@@ -93,8 +93,8 @@ func (api *API) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (
 			break
 		}
 	}
-	api.node.Log.Info("backup", "name", name, "state", "pause over", "took", time.Since(began))
-	return api.askBackup(finish)
+	r.node.Log.Info("backup", "name", name, "state", "pause over", "took", time.Since(began))
+	return r.askBackup(finish)
 }
 
 // majorityError returns nil if the members that have answered are a majority of each partition. Other registers could never become empty.
@@ -164,27 +164,27 @@ func stepError(p *adminapi.BackupStatus, step string, down []adminapi.NodeBackup
 }
 
 // takeStep does a step on this node.
-func (api *API) takeStep(req adminapi.BackupRequest) error {
+func (r *Runner) takeStep(req adminapi.BackupRequest) error {
 	switch req.Step {
 	case stepCompact:
-		engine.NewDisk(api.node.Store).Shrink()
+		engine.NewDisk(r.node.Store).Shrink()
 		return nil
 	case stepProbe:
 		if req.To != "" {
-			return api.joinUpload(req)
+			return r.joinUpload(req)
 		}
 		return nil
 	case stepPause:
-		_, m := api.progress()
+		m := r.ringMember()
 		if m == nil {
 			return errors.New("the node is not in a ring")
 		}
 		run := &pausedBackup{core: m.Core(), steps: make(chan adminapi.BackupRequest), done: make(chan struct{}), ended: make(chan struct{})}
-		if err := api.beginBackup(req, run); err != nil {
+		if err := r.beginBackup(req, run); err != nil {
 			return err
 		}
 	}
-	run := api.backups.pausedRun(req.Name)
+	run := r.pausedRun(req.Name)
 	if run == nil {
 		return errors.New(unknownBackupText)
 	}
@@ -202,13 +202,13 @@ func (api *API) takeStep(req adminapi.BackupRequest) error {
 }
 
 // pausedRun returns the last backup, if it has that name and pauses transactions.
-func (b *backups) pausedRun(name string) *pausedBackup {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.last.Name != name {
+func (r *Runner) pausedRun(name string) *pausedBackup {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.last.Name != name {
 		return nil
 	}
-	return b.paused
+	return r.paused
 }
 
 // pausedBackup lets the goroutine that makes a backup follow the steps.

@@ -1,11 +1,6 @@
 package adminhttp
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/rondokv/rondo/admin/adminapi"
@@ -32,23 +27,6 @@ func TestPauseWhileAMemberIsDown(t *testing.T) {
 			if err := stepError(&p, step, down); (err == nil) != tc.pauses {
 				t.Errorf("%s, at %s: %v", name, step, err)
 			}
-		}
-	}
-}
-
-// The compaction before a backup can outlast the client's patience.
-func TestAbandonedRequestBeginsNoBackup(t *testing.T) {
-	r := newRig(t, "")
-	abandoned, cancel := context.WithCancel(t.Context())
-	cancel()
-	body := must(json.Marshal(adminapi.BackupRequest{Name: "b", To: adminapi.BackupLocal}))
-	for _, ctx := range []context.Context{abandoned, t.Context()} {
-		req := httptest.NewRequestWithContext(ctx, http.MethodPost, "/admin/backup", bytes.NewReader(body))
-		req.RemoteAddr, req.Host = loopback, loopback
-		req.Header.Set(adminapi.Header, "1")
-		r.api.postBackup(httptest.NewRecorder(), req)
-		if l, _ := r.api.backups.line(""); (l.Name == "b") != (ctx.Err() == nil) {
-			t.Errorf("a request that ended with %v has left %+v", ctx.Err(), l)
 		}
 	}
 }

@@ -33,29 +33,29 @@ const (
 
 // RunSchedule makes the automatic backups and prunes until ctx ends, whenever this node leads them (docs/design/backup.md#the-schedule).
 // stalled reports whether no range takes new writes. Neither function may block. REQUIRES: the node serves.
-func (api *API) RunSchedule(ctx context.Context, settings func() schedule.Settings, stalled func() bool) {
+func (r *Runner) RunSchedule(ctx context.Context, settings func() schedule.Settings, stalled func() bool) {
 	var s *scheduler
 	for stdx.Sleep(ctx, scheduleTick) == nil {
 		problem, wanted := "", settings()
-		switch leads, allUp := api.leadsSchedule(); {
+		switch leads, allUp := r.leadsSchedule(); {
 		case !leads || wanted == schedule.Settings{}:
 			s = nil
 		case s == nil || s.settings != wanted:
-			s = &scheduler{api: api, settings: wanted, since: time.Now(), stalled: stalled}
+			s = &scheduler{runner: r, settings: wanted, since: time.Now(), stalled: stalled}
 		case time.Since(s.since) >= settleTime:
 			s.view.AllUp = allUp
 			s.tick(ctx)
 			problem = s.problem()
 		}
-		api.backups.problem.Store(&problem)
+		r.problem.Store(&problem)
 	}
 }
 
 // leadsSchedule reports whether this node is the live member with the lowest id, and whether all members are alive.
-func (api *API) leadsSchedule() (leads, allUp bool) {
-	state, m := api.progress()
-	if state != adminapi.StateFormed {
-		return state == adminapi.StateStandalone, true
+func (r *Runner) leadsSchedule() (leads, allUp bool) {
+	m := r.ringMember()
+	if m == nil || m.Gone() {
+		return r.node.Standalone, true
 	}
 	leads, allUp = true, true
 	for _, other := range m.View().Ring.Members() {
@@ -68,7 +68,7 @@ func (api *API) leadsSchedule() (leads, allUp bool) {
 
 // scheduler is the state of the leading node. The next leader needs none of it, because the repository shows what is due.
 type scheduler struct {
-	api      *API
+	runner   *Runner
 	settings schedule.Settings
 	stalled  func() bool
 	since    time.Time
@@ -101,13 +101,13 @@ func (s *scheduler) note(ctx context.Context, a *attempts, job string, err error
 	case ctx.Err() == nil && !errors.Is(err, errPreempted):
 		a.failure = err
 		a.Tried(time.Now())
-		s.api.node.Log.Error("an automatic backup or prune has failed", "job", job, "error", err, "retry", a.Wait(time.Now()).Round(time.Second))
+		s.runner.node.Log.Error("an automatic backup or prune has failed", "job", job, "error", err, "retry", a.Wait(time.Now()).Round(time.Second))
 	}
 }
 
 // tick does at most one job. A prune goes before a scheduled backup, which may be due all the time.
 func (s *scheduler) tick(ctx context.Context) {
-	if last, _ := s.api.backups.line(""); last.Finished && last.ID != s.noticed {
+	if last, _ := s.runner.line(""); last.Finished && last.ID != s.noticed {
 		s.noticed, s.surveyed = last.ID, time.Time{}
 	}
 	if time.Since(s.surveyed) >= surveyPause && !s.survey(ctx) {
@@ -136,7 +136,7 @@ func (s *scheduler) tick(ctx context.Context) {
 
 // due brings the view up to the present, without reading the repository.
 func (s *scheduler) due() schedule.Reason {
-	s.view.Now, s.view.Stalled = s.api.Now(), s.stalled()
+	s.view.Now, s.view.Stalled = s.runner.now(), s.stalled()
 	return s.settings.Due(s.view)
 }
 
@@ -150,13 +150,13 @@ func (s *scheduler) survey(ctx context.Context) bool {
 	if err == nil {
 		s.surveyed = time.Now()
 	} else if ctx.Err() == nil && s.view.Ring != "" && s.due() != schedule.NotDue {
-		s.api.history.failed()
+		s.runner.history.failed()
 	}
 	return err == nil
 }
 
 func (s *scheduler) read(ctx context.Context) (err error) {
-	node, own := &s.api.node, s.api.newRecord(new(adminapi.BackupStatus))
+	node, own := &s.runner.node, s.runner.newRecord(new(adminapi.BackupStatus))
 	if node.BackupTo == "" {
 		return errors.New("backup.to is not set on this node")
 	}
@@ -165,7 +165,7 @@ func (s *scheduler) read(ctx context.Context) (err error) {
 	if err == nil {
 		found, err = s.repo.Inventory(ctx)
 	} else if errors.Is(err, repository.ErrNoRepository) {
-		if !repository.IsS3(node.BackupTo) && (s.settings.Continuous || s.api.history.lastSuccess.Load() != 0) {
+		if !repository.IsS3(node.BackupTo) && (s.settings.Continuous || s.runner.history.lastSuccess.Load() != 0) {
 			return errors.New("the directory in backup.to has no repository. Mount it, or run rondo admin backup to begin a new repository")
 		}
 		err = nil
@@ -195,7 +195,7 @@ func scheduled(b repository.Backup) schedule.Backup {
 
 // membersReady reports whether a backup can begin. If it cannot, and that may last, it sets the obstacle.
 func (s *scheduler) membersReady(reason schedule.Reason) bool {
-	_, m := s.api.progress()
+	m := s.runner.ringMember()
 	if m != nil && m.View().Document.Stage != ring.Stable {
 		s.obstacle = "the ring change has ended"
 		return false
@@ -205,7 +205,7 @@ func (s *scheduler) membersReady(reason schedule.Reason) bool {
 	if reason == schedule.First && s.shared {
 		step = stepKeys
 	}
-	p, err := s.api.askBackup(adminapi.BackupRequest{Step: step, Automatic: true})
+	p, err := s.runner.askBackup(adminapi.BackupRequest{Step: step, Automatic: true})
 	busy, late, empty := err != nil, len(p.Missing) > 0, true
 	for _, l := range p.Nodes {
 		busy, late, empty = busy || l.Busy, late || l.Starting, empty && l.Empty
@@ -232,9 +232,9 @@ func (s *scheduler) backUp(ctx context.Context) {
 		return
 	}
 	name := "auto-" + s.view.Now.UTC().Format("20060102T150405Z")
-	err := s.api.backups.backupTurn.run(ctx, func(ctx context.Context) error {
-		s.api.node.Log.Info("an automatic backup begins", "name", name, "reason", string(reason))
-		return s.api.leadAutomatic(ctx, name, reason)
+	err := s.runner.backupTurn.run(ctx, func(ctx context.Context) error {
+		s.runner.node.Log.Info("an automatic backup begins", "name", name, "reason", string(reason))
+		return s.runner.leadAutomatic(ctx, name, reason)
 	})
 	s.note(ctx, &s.backups, "backup", err)
 	if s.surveyed = (time.Time{}); err != nil {
@@ -247,28 +247,28 @@ func (s *scheduler) backUp(ctx context.Context) {
 }
 
 // leadAutomatic makes a backup to backup.to, and follows it to its end.
-func (api *API) leadAutomatic(ctx context.Context, name string, reason schedule.Reason) error {
-	if api.leadCompaction(ctx, true); ctx.Err() != nil {
+func (r *Runner) leadAutomatic(ctx context.Context, name string, reason schedule.Reason) error {
+	if r.leadCompaction(ctx, true); ctx.Err() != nil {
 		return ctx.Err()
 	}
-	p, err := api.leadUpload(adminapi.BackupRequest{Name: name, To: api.node.BackupTo, Automatic: true}, reason != schedule.Scheduled)
-	up := api.backups.uploadOf(name)
+	p, err := r.leadUpload(adminapi.BackupRequest{Name: name, To: r.node.BackupTo, Automatic: true}, reason != schedule.Scheduled)
+	up := r.uploadOf(name)
 	if err == nil && up == nil {
 		err = uploadFailure(&p)
 	}
 	if err != nil {
 		if ctx.Err() == nil {
-			api.history.failed()
+			r.history.failed()
 		}
 		return err
 	}
 	err = followUpload(ctx, p, func() (adminapi.BackupStatus, error) {
-		p, err := api.askBackup(adminapi.BackupRequest{Name: name, ID: up.Backup.ID})
+		p, err := r.askBackup(adminapi.BackupRequest{Name: name, ID: up.Backup.ID})
 		describeUpload(&p, up.Backup, up.location)
 		return p, err
 	})
-	if own, _ := api.backups.line(name); err != nil && ctx.Err() == nil && own.Stage != adminapi.BackupFailed { // else this node has counted the failure
-		api.history.failed()
+	if own, _ := r.line(name); err != nil && ctx.Err() == nil && own.Stage != adminapi.BackupFailed { // else this node has counted the failure
+		r.history.failed()
 	}
 	return err
 }
@@ -303,7 +303,7 @@ func uploadFailure(p *adminapi.BackupStatus) error {
 
 // membersAllowPrune reports whether a prune can begin. It cannot while a restore may read an expired backup.
 func (s *scheduler) membersAllowPrune() bool {
-	p, err := s.api.askBackup(adminapi.BackupRequest{Step: stepPrune, Automatic: true})
+	p, err := s.runner.askBackup(adminapi.BackupRequest{Step: stepPrune, Automatic: true})
 	s.pruneObstacle = keepObstacle(&p, s.settings.Keep)
 	return err == nil && s.pruneObstacle == "" && !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Busy })
 }
@@ -337,10 +337,10 @@ func (s *scheduler) prune(ctx context.Context) {
 		return
 	}
 	var done repository.Pruned
-	err := s.api.backups.pruneTurn.run(ctx, func(ctx context.Context) (err error) {
+	err := s.runner.pruneTurn.run(ctx, func(ctx context.Context) (err error) {
 		done, err = s.repo.Prune(ctx, repository.Policy{Names: refs, ChosenAt: s.view.Now})
 		if err == nil {
-			s.api.node.Log.Info("old backups are pruned", "backups", len(done.Deleted), "files", done.Files, "bytes", done.Bytes)
+			s.runner.node.Log.Info("old backups are pruned", "backups", len(done.Deleted), "files", done.Files, "bytes", done.Bytes)
 		}
 		return err
 	})
@@ -363,7 +363,7 @@ func (s *scheduler) problem() string {
 	}
 	failed := func(what string, a *attempts) {
 		if a.failure != nil {
-			why := repository.PublicText(a.failure, s.api.node.BackupTo)
+			why := repository.PublicText(a.failure, s.runner.node.BackupTo)
 			sentences = append(sentences, fmt.Sprintf("%s: %s. The next attempt is in %v.", what, why, a.Wait(time.Now()).Round(time.Second)))
 		}
 	}
@@ -371,4 +371,12 @@ func (s *scheduler) problem() string {
 	failed("The automatic backup has failed", &s.backups)
 	failed("The automatic prune has failed", &s.prunes)
 	return strings.Join(sentences, " ")
+}
+
+// Problem returns why an automatic backup or prune waits or has failed. It is empty on a node that does not lead them.
+func (r *Runner) Problem() string {
+	if problem := r.problem.Load(); problem != nil {
+		return *problem
+	}
+	return ""
 }

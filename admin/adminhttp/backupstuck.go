@@ -33,10 +33,10 @@ func (w *progressWatch) idle(line adminapi.NodeBackup) time.Duration {
 }
 
 // cancelIfStuck watches this node's part of a backup until ctx ends. Each member does that itself, because the leader may die meanwhile.
-func (b *backups) cancelIfStuck(ctx context.Context, cancel context.CancelCauseFunc) {
+func (r *Runner) cancelIfStuck(ctx context.Context, cancel context.CancelCauseFunc) {
 	var w progressWatch
 	for stdx.Sleep(ctx, scheduleTick) == nil {
-		if line, _ := b.line(""); w.idle(line) >= stuckAfter {
+		if line, _ := r.line(""); w.idle(line) >= stuckAfter {
 			cancel(errStuck)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 func TestMemberCancelsOnlyAStuckBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBackups()
+		b := new(Runner)
 		ctx, cancel := context.WithCancelCause(t.Context())
 		defer cancel(nil)
 		go b.cancelIfStuck(ctx, cancel)

@@ -88,47 +88,46 @@ func (t *turn) run(ctx context.Context, job func(context.Context) error) error {
 }
 
 // takeTurn does this node's part of a step that concerns the turns, and completes the answer. It ignores other steps.
-func (api *API) takeTurn(req adminapi.BackupRequest, answer *adminapi.NodeBackup) {
-	b := api.backups
+func (r *Runner) takeTurn(req adminapi.BackupRequest, answer *adminapi.NodeBackup) {
 	switch req.Step {
 	case stepCompact, stepProbe, stepYield, stepPreempt:
 		if req.Automatic {
 			return
 		}
-		b.backupTurn.hold(beginHold) // first: a job either sees the hold, or is seen below
-		_, leading := b.backupTurn.state()
-		up := b.automaticUpload()
+		r.backupTurn.hold(beginHold) // first: a job either sees the hold, or is seen below
+		_, leading := r.backupTurn.state()
+		up := r.automaticUpload()
 		if answer.Busy = leading || up != nil; req.Step != stepPreempt {
 			return
 		}
-		if b.backupTurn.preempt(); up != nil {
+		if r.backupTurn.preempt(); up != nil {
 			up.cancel(errPreempted)
 		}
 	case stepSpare:
-		b.pruneTurn.hold(restoreHold)
-		b.pruneTurn.preempt()
-		_, answer.Busy = b.pruneTurn.state()
+		r.pruneTurn.hold(restoreHold)
+		r.pruneTurn.preempt()
+		_, answer.Busy = r.pruneTurn.state()
 	case stepIdle, stepKeys:
-		held, _ := b.backupTurn.state()
-		last, _ := b.line("")
-		core := api.servingCore()
+		held, _ := r.backupTurn.state()
+		last, _ := r.line("")
+		core := r.node.Serving()
 		answer.Busy, answer.Starting = held || last.InProgress(), core == nil
 		answer.Empty = req.Step == stepKeys && (core == nil || isEmpty(core))
 	case stepPrune:
-		held, _ := b.pruneTurn.state()
-		answer.Busy, answer.Starting = held || api.node.Restorer.Downloading(), api.servingCore() == nil
-		answer.KeepMs = api.node.BackupKeep().Milliseconds()
+		held, _ := r.pruneTurn.state()
+		answer.Busy, answer.Starting = held || r.node.Restoring(), r.node.Serving() == nil
+		answer.KeepMs = r.node.BackupKeep().Milliseconds()
 	}
 }
 
 // automaticUpload returns this node's part of an automatic backup that is in progress, or nil.
-func (b *backups) automaticUpload() *upload {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.upload == nil || !b.upload.automatic || !b.last.InProgress() {
+func (r *Runner) automaticUpload() *upload {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.upload == nil || !r.upload.automatic || !r.last.InProgress() {
 		return nil
 	}
-	return b.upload
+	return r.upload
 }
 
 // isEmpty reports whether a node stores no key, except the streams of the feed.
@@ -145,11 +144,11 @@ func isEmpty(core *cluster.Node) bool {
 }
 
 // awaitTurn repeats a step until no member is busy. It reports false if the patience or ctx has ended first.
-func (api *API) awaitTurn(ctx context.Context, step string, patience time.Duration) bool {
+func (r *Runner) awaitTurn(ctx context.Context, step string, patience time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
-		p, err := api.askBackup(adminapi.BackupRequest{Step: step})
+		p, err := r.askBackup(adminapi.BackupRequest{Step: step})
 		if err != nil || !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Busy }) {
 			return true
 		}
@@ -160,8 +159,11 @@ func (api *API) awaitTurn(ctx context.Context, step string, patience time.Durati
 }
 
 // awaitBackupTurn returns when no automatic backup runs. No automatic backup then begins for beginHold.
-func (api *API) awaitBackupTurn(ctx context.Context) {
-	if !api.awaitTurn(ctx, stepYield, yieldPatience) && ctx.Err() == nil {
-		api.awaitTurn(ctx, stepPreempt, 2*time.Minute) // after that, the backup itself reports the busy member
+func (r *Runner) awaitBackupTurn(ctx context.Context) {
+	if !r.awaitTurn(ctx, stepYield, yieldPatience) && ctx.Err() == nil {
+		r.awaitTurn(ctx, stepPreempt, 2*time.Minute) // after that, the backup itself reports the busy member
 	}
 }
+
+// StopPrunes cancels an automatic prune, which could delete the backup that a restore is about to read. No prune begins for a while.
+func (r *Runner) StopPrunes(ctx context.Context) { r.awaitTurn(ctx, stepSpare, sparePatience) }

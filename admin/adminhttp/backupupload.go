@@ -43,56 +43,56 @@ func (up *upload) beginCheckpoint(core *cluster.Node) (end func()) {
 }
 
 // uploadOf returns the last backup, if it has that name and goes to a repository.
-func (b *backups) uploadOf(name string) *upload {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if name != "" && name != b.last.Name {
+func (r *Runner) uploadOf(name string) *upload {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if name != "" && name != r.last.Name {
 		return nil
 	}
-	return b.upload
+	return r.upload
 }
 
 // leadUpload begins a backup of all members to the repository req.To (docs/design/backup.md). extra is repository.Backup.Extra.
-func (api *API) leadUpload(req adminapi.BackupRequest, extra bool) (p adminapi.BackupStatus, err error) {
+func (r *Runner) leadUpload(req adminapi.BackupRequest, extra bool) (p adminapi.BackupStatus, err error) {
 	name, location := req.Name, req.To
-	if l, _ := api.backups.line(""); l.InProgress() {
-		up := api.backups.uploadOf(name)
+	if l, _ := r.line(""); l.InProgress() {
+		up := r.uploadOf(name)
 		if up == nil || up.location != location {
 			return p, inProgressError(l.Name)
 		}
-		p, err = api.askBackup(adminapi.BackupRequest{Name: name}) // the command came twice
+		p, err = r.askBackup(adminapi.BackupRequest{Name: name}) // the command came twice
 		describeUpload(&p, up.Backup, location)
 		return p, err
 	}
-	if p, err = api.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe, Automatic: req.Automatic}); err != nil {
+	if p, err = r.askBackup(adminapi.BackupRequest{Name: name, Step: stepProbe, Automatic: req.Automatic}); err != nil {
 		return p, err
 	}
-	record := api.newRecord(&p)
+	record := r.newRecord(&p)
 	record.Extra = extra
-	repo, b, err := api.beginUpload(location, record)
+	repo, b, err := r.beginUpload(location, record)
 	if err != nil {
 		return p, fmt.Errorf("the backup has not begun: %w", err)
 	}
 	req.ID, req.Step = b.ID, stepProbe
-	if p, err = api.joinAll(req, b); err != nil {
-		repo.Abort(api.backups.stop, b)
+	if p, err = r.joinAll(req, b); err != nil {
+		repo.Abort(r.stop, b)
 		return p, fmt.Errorf("the backup has not begun: %w", err)
 	}
-	p, err = api.leadSteps(req, p)
+	p, err = r.leadSteps(req, p)
 	if !slices.ContainsFunc(p.Nodes, func(l adminapi.NodeBackup) bool { return l.Stage != adminapi.BackupFailed }) {
-		repo.Abort(api.backups.stop, b)
+		repo.Abort(r.stop, b)
 	}
 	describeUpload(&p, b, location)
 	return p, err
 }
 
 // newRecord returns the record of a backup of the members that have answered a probe.
-func (api *API) newRecord(p *adminapi.BackupStatus) repository.Backup {
-	b := repository.Backup{Name: p.Name, Began: api.Now().UTC(), Cluster: api.node.ClusterName}
-	_, m := api.progress()
+func (r *Runner) newRecord(p *adminapi.BackupStatus) repository.Backup {
+	b := repository.Backup{Name: p.Name, Began: r.now().UTC(), Cluster: r.node.ClusterName}
+	m := r.ringMember()
 	if m == nil {
-		id, _, _ := api.node.Store.Identity()
-		b.Ring, b.Members = member.HexID(id), []repository.Member{{Node: id, Name: api.node.Description.Name, Client: api.node.Advertise}}
+		id, _, _ := r.node.Store.Identity()
+		b.Ring, b.Members = member.HexID(id), []repository.Member{{Node: id, Name: r.node.Name, Client: r.node.Advertise}}
 		return b
 	}
 	d, seen := m.View().Document, m.Gossip().View()
@@ -115,13 +115,13 @@ func lineOf(p *adminapi.BackupStatus, node string) (adminapi.NodeBackup, bool) {
 	return adminapi.NodeBackup{}, false
 }
 
-func (api *API) beginUpload(location string, b repository.Backup) (*repository.Repository, repository.Backup, error) {
-	if err := errors.Join(backup.CheckName(b.Name), api.checkOutside(location)); err != nil {
+func (r *Runner) beginUpload(location string, b repository.Backup) (*repository.Repository, repository.Backup, error) {
+	if err := errors.Join(backup.CheckName(b.Name), r.checkOutside(location)); err != nil {
 		return nil, b, err
 	}
-	ctx, cancel := context.WithTimeout(api.backups.stop, beginTimeout)
+	ctx, cancel := context.WithTimeout(r.stop, beginTimeout)
 	defer cancel()
-	repo, err := repository.Create(ctx, location, api.node.Storage)
+	repo, err := repository.Create(ctx, location, r.node.Storage)
 	if err == nil {
 		b, err = repo.Begin(ctx, b)
 	}
@@ -129,8 +129,8 @@ func (api *API) beginUpload(location string, b repository.Backup) (*repository.R
 }
 
 // checkOutside refuses a repository in the data directory. It would be lost with the node, which might also refuse to start beside it.
-func (api *API) checkOutside(location string) error {
-	dir, err := filepath.Abs(api.node.Backup.Dir)
+func (r *Runner) checkOutside(location string) error {
+	dir, err := filepath.Abs(r.node.Backup.Dir)
 	if rel, relErr := filepath.Rel(dir, location); relErr == nil && filepath.IsLocal(rel) {
 		return fmt.Errorf("the repository %s is inside the node's data directory: choose another place", location)
 	}
@@ -138,10 +138,10 @@ func (api *API) checkOutside(location string) error {
 }
 
 // joinAll makes all members check the repository. It tries once more after a timeout, so that one slow reply does not cost a backup.
-func (api *API) joinAll(req adminapi.BackupRequest, b repository.Backup) (p adminapi.BackupStatus, err error) {
+func (r *Runner) joinAll(req adminapi.BackupRequest, b repository.Backup) (p adminapi.BackupStatus, err error) {
 	for range 2 {
 		began := time.Now()
-		if p, err = api.askBackup(req); err == nil {
+		if p, err = r.askBackup(req); err == nil {
 			err = joinError(&p, b)
 		}
 		if err == nil || time.Since(began) < joinTimeout {
@@ -175,19 +175,18 @@ func joinError(p *adminapi.BackupStatus, b repository.Backup) error {
 }
 
 // joinUpload checks that this node sees the record that the leading node has written, and can write beside it.
-func (api *API) joinUpload(req adminapi.BackupRequest) error {
-	b := api.backups
-	if l, _ := b.line(""); l.InProgress() {
+func (r *Runner) joinUpload(req adminapi.BackupRequest) error {
+	if l, _ := r.line(""); l.InProgress() {
 		return inProgressError(l.Name)
 	}
-	if err := api.checkOutside(req.To); err != nil {
+	if err := r.checkOutside(req.To); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(b.stop, joinTimeout)
+	ctx, cancel := context.WithTimeout(r.stop, joinTimeout)
 	defer cancel()
-	id, _, _ := api.node.Store.Identity()
+	id, _, _ := r.node.Store.Identity()
 	up := &upload{location: req.To, automatic: req.Automatic}
-	repo, err := repository.Open(ctx, req.To, api.node.Storage)
+	repo, err := repository.Open(ctx, req.To, r.node.Storage)
 	if err == nil {
 		up.Upload, err = repo.Join(ctx, repository.Backup{Name: req.Name, ID: req.ID}.Ref(), id)
 	}
@@ -200,57 +199,56 @@ func (api *API) joinUpload(req adminapi.BackupRequest) error {
 	} else if err != nil {
 		return err
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.joined = up
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.joined = up
 	return nil
 }
 
 // uploadBackup makes a copy in the data directory, uploads it, and deletes it.
-func (api *API) uploadBackup(ctx context.Context, up *upload, paused *pausedBackup) error {
-	return api.inDataDir(func(dir string) error { return api.uploadFrom(ctx, dir, up, paused) })
+func (r *Runner) uploadBackup(ctx context.Context, up *upload, paused *pausedBackup) error {
+	return r.inDataDir(func(dir string) error { return r.uploadFrom(ctx, dir, up, paused) })
 }
 
 // inDataDir calls do with a name of the directory that the store has locked.
-func (api *API) inDataDir(do func(dir string) error) error {
-	return engine.DirOf(api.node.Store).Do(api.node.Backup.Dir, do)
+func (r *Runner) inDataDir(do func(dir string) error) error {
+	return engine.DirOf(r.node.Store).Do(r.node.Backup.Dir, do)
 }
 
-func (api *API) uploadFrom(ctx context.Context, dir string, up *upload, paused *pausedBackup) error {
-	b := api.backups
-	up.Rate, up.Source = api.node.BackupRate, backup.NewSource(api.node.Store)
+func (r *Runner) uploadFrom(ctx context.Context, dir string, up *upload, paused *pausedBackup) error {
+	up.Rate, up.Source = r.node.BackupRate, backup.NewSource(r.node.Store)
 	up.Progress = func(stored, uploaded int64) {
-		b.update(func(l *adminapi.NodeBackup) { l.Done, l.Uploaded = stored, uploaded })
+		r.update(func(l *adminapi.NodeBackup) { l.Done, l.Uploaded = stored, uploaded })
 	}
 	finished, err := up.Run(ctx, backup.Staging(dir), func() (*backup.Manifest, error) {
-		m, err := api.takeBackup(ctx, up.Backup.Name, paused, up)
+		m, err := r.takeBackup(ctx, up.Backup.Name, paused, up)
 		if err == nil {
-			b.update(func(l *adminapi.NodeBackup) { l.Stage, l.Done, l.All = adminapi.BackupUploading, 0, m.Bytes() })
+			r.update(func(l *adminapi.NodeBackup) { l.Stage, l.Done, l.All = adminapi.BackupUploading, 0, m.Bytes() })
 		} else if paused != nil {
 			paused.end(err) // transactions must not wait for the repository
 		}
 		return m, err
 	})
-	api.unstage()
+	r.unstage()
 	switch {
 	case errors.Is(err, repository.ErrChanged):
 		return errors.Join(err, backup.ForgetChecksums(dir))
-	case err != nil && b.stop.Err() != nil:
+	case err != nil && r.stop.Err() != nil:
 		return errors.New("the node is stopping")
 	case finished:
-		api.node.Log.Info("backup", "name", up.Backup.Name, "state", "finished", "to", up.location)
-		_, err = api.askBackup(adminapi.BackupRequest{Name: up.Backup.Name, ID: up.Backup.ID, Step: stepFinished})
+		r.node.Log.Info("backup", "name", up.Backup.Name, "state", "finished", "to", up.location)
+		_, err = r.askBackup(adminapi.BackupRequest{Name: up.Backup.Name, ID: up.Backup.ID, Step: stepFinished})
 	}
 	return err
 }
 
 // unstage deletes the local copy of an upload, which would keep overwritten data on the disk.
-func (api *API) unstage() {
-	if api.node.Backup.Dir == "" {
+func (r *Runner) unstage() {
+	if r.node.Backup.Dir == "" {
 		return
 	}
-	if err := api.inDataDir(backup.Unstage); err != nil {
-		api.node.Log.Warn("the local copy of a backup could not be deleted", "error", err)
+	if err := r.inDataDir(backup.Unstage); err != nil {
+		r.node.Log.Warn("the local copy of a backup could not be deleted", "error", err)
 	}
 }
 

@@ -15,10 +15,7 @@ func (api *API) Now() time.Time {
 // clockAheadMs returns by how much the wall clock is ahead of the cluster's time; 0 while the node starts, and for less than a second.
 func (api *API) clockAheadMs() int64 {
 	t, _ := api.times()
-	if ms := t.WallAhead(); max(ms, -ms) >= 1000 {
-		return ms
-	}
-	return 0
+	return t.WallSkew()
 }
 
 func (api *API) guessesTime() bool {

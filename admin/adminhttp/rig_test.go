@@ -32,6 +32,7 @@ const operationTimeout = 5 * time.Minute
 // rig is a standalone node with the admin API, and one client of the default user.
 type rig struct {
 	t      testing.TB
+	dir    string
 	api    *API
 	client net.Conn
 }
@@ -62,14 +63,19 @@ func newRig(t testing.TB, requirePass string) *rig {
 	}))
 	srv.Start()
 	serving := func() *server.Server { return srv }
-	r := &rig{t: t, client: must(net.Dial("tcp", ln.Addr().String()))}
+	r := &rig{t: t, dir: dir, client: must(net.Dial("tcp", ln.Addr().String()))}
 	r.api = New(Options{
 		Log: slog.New(slog.DiscardHandler), Store: store, Core: func() *cluster.Node { return core }, Server: serving,
-		Gate: login.NewGate(serving, "db1"), Backup: backup.Taking{Dir: dir}, BackupRate: func() int64 { return 0 },
+		Gate: login.NewGate(serving, "db1"),
+		Backups: NewRunner(RunnerOptions{
+			Log: slog.New(slog.DiscardHandler), Store: store, Standalone: true, Serving: func() *cluster.Node { return core },
+			Backup: backup.Taking{Dir: dir}, BackupRate: func() int64 { return 0 },
+		}),
 	})
 	t.Cleanup(func() {
 		err := errors.Join(r.client.Close(), srv.Shutdown(context.Background()))
 		r.api.Close()
+		r.api.node.Backups.Close()
 		core.Close()
 		if err := errors.Join(err, store.Close()); err != nil {
 			t.Error(err)

@@ -157,11 +157,9 @@ func (api *API) sample() adminapi.NodeStats {
 	if api.node.Outboxes != nil {
 		n.Outboxes = api.node.Outboxes()
 	}
-	backups := api.BackupFigures()
+	backups := api.node.Backups.Figures()
 	n.Backup = &adminapi.LastBackup{SuccessMs: 1000 * backups.LastSuccess, Failed: backups.LastFailed}
-	if problem := api.backups.problem.Load(); problem != nil {
-		n.BackupProblem = *problem
-	}
+	n.BackupProblem = api.node.Backups.Problem()
 	var load server.Load
 	if s := api.node.Server(); s != nil {
 		o := server.ObserverOf(s)

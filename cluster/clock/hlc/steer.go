@@ -74,6 +74,14 @@ type Times struct {
 // WallAhead returns by how many ms the wall clock is ahead of the cluster's time.
 func (t Times) WallAhead() int64 { return t.Wall - t.Present }
 
+// WallSkew is WallAhead, but 0 for a difference of less than a second.
+func (t Times) WallSkew() int64 {
+	if ms := t.WallAhead(); max(ms, -ms) >= 1000 {
+		return ms
+	}
+	return 0
+}
+
 // Times returns the clock's times. Unlike Physical, it never corrects the present.
 func (c *Clock) Times() Times {
 	wall, steady := c.readTime()
