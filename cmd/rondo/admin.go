@@ -10,15 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/admin/adminapi"
-	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cmd/rondo/help"
-	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/engine"
-	"github.com/rondokv/rondo/node"
 )
 
-func newAdmin(p process) *cobra.Command {
+// newAdmin returns the command rondo admin. nodeID is rondo admin node id, which opens a store and asks no node.
+func newAdmin(p process, nodeID *cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "admin",
 		Short: "Inspect, change, repair and back up a running cluster",
@@ -26,7 +23,7 @@ func newAdmin(p process) *cobra.Command {
 		RunE:  helpAndFail,
 	}
 	nodes := &cobra.Command{Use: "node", Short: "List, drain, remove and replace nodes", Args: knownCommand, RunE: helpAndFail}
-	nodes.AddCommand(newNodeList(p), newNodeID(p))
+	nodes.AddCommand(newNodeList(p), nodeID)
 	ring := &cobra.Command{Use: "ring", Short: "Show the placement of data, and plan changes to it", Args: knownCommand, RunE: helpAndFail}
 	ring.AddCommand(newRingStatus(p), newRingWait(p))
 	ring.AddCommand(ringChanges(p)...)
@@ -105,42 +102,6 @@ func nodesText(p *adminapi.NodeList, wide bool) string {
 		}
 	}
 	return aligned(table+"\n") + fmt.Sprintf("as seen by %s; cluster %s, epoch %d\n", self, p.State, p.Epoch)
-}
-
-func orDash(text string) string { return cmp.Or(text, "-") }
-
-// newNodeID makes the command that shows the id of a data directory, also before the node first runs.
-func newNodeID(p process) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "id",
-		Short: "Print the node id of --dir, making the directory if it is new",
-		Long: `Print the node id of --dir. A certificate for links between nodes may name it as
-rondo://node/<id>; those of rondo cert need no id. A directory that does not exist is
-made, so give the settings that the node will run with. The node must not be running.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := conf.Load(cmd.Flags(), "", p.env)
-			if err != nil {
-				return err
-			}
-			o := engine.Options{Secret: node.InitialSecret(l.Config)}
-			if o.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.env, nil); err != nil {
-				return err
-			}
-			s, err := engine.Open(l.Dir, o)
-			if err != nil {
-				return err
-			}
-			id, _, _ := s.Identity()
-			if err := s.Close(); err != nil {
-				return err
-			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), member.HexID(id))
-			return err
-		},
-	}
-	bindSettings(cmd)
-	return cmd
 }
 
 func b2i(b bool) int {

@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -105,22 +104,6 @@ const watchEvery = 500 * time.Millisecond
 // pause waits until the next query of a watch is due.
 func pause(ctx context.Context) error { return stdx.Sleep(ctx, watchEvery) }
 
-// aligned aligns the columns of a table whose cells are separated by tabs.
-func aligned(table string) string {
-	var b strings.Builder
-	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	_, _ = io.WriteString(t, table) // into a strings.Builder, which cannot fail
-	_ = t.Flush()
-	return b.String()
-}
-
-// bar draws a progress bar.
-func bar[N int | uint64](done, all N) string {
-	const width = 30
-	full := int(width * min(done, all) / max(all, 1))
-	return "[" + strings.Repeat("#", full) + strings.Repeat(".", width-full) + "]"
-}
-
 // bindNode adds the flags that say which node a command asks, as which user, and how it verifies that node. A flag wins over the file of --config,
 // and that file wins over the variables. Without any of them, see localClient. It sets cmd.PreRunE.
 func (o *adminFlags) bindNode(cmd *cobra.Command) {
@@ -143,7 +126,7 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 		}
 		if !o.p.givesAny(cmd, "addr", "config", "cacert") {
 			var ofFile bool
-			if c, ofFile = o.p.localClient(cmd.Context(), o.addr); ofFile {
+			if c, ofFile = localClient(cmd.Context(), o.p, o.addr); ofFile {
 				o.usual = o.addr
 			}
 			if user != "" {
@@ -221,13 +204,4 @@ func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
 	}
 	c.Trust = adminapi.Trust{CAFile: cmp.Or(authorityOf(cfg), caFile), CertFile: cfg.TLSCert}
 	return c, nil
-}
-
-// shellWord quotes text for a shell, where that is necessary.
-func shellWord(text string) string {
-	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@,+="
-	if text != "" && strings.Trim(text, safe) == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

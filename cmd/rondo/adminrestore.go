@@ -160,13 +160,6 @@ func addNodeWarnings(p *adminapi.RestoreStatus) []string {
 	return p.Warnings[before:]
 }
 
-func restoreWarnings(warnings []string) (text string) {
-	for _, w := range warnings {
-		text += "Warning: " + w + ".\n"
-	}
-	return text
-}
-
 const finishAdvice = "For each node that still has its old id in rondo admin node list, run: rondo admin restore --finish --addr NODE. " +
 	"Then start any node that has stopped"
 

@@ -71,7 +71,7 @@ and 3 if the node gives no answer.`,
 			*step = func(cmd *cobra.Command, args []string) error {
 				err := run(cmd, args)
 				if err != nil && check {
-					return &failure{exitUnknown, err}
+					return &failure{status: exitUnknown, err: err}
 				}
 				return err
 			}

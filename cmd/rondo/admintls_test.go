@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -14,15 +13,6 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/test/testcert"
 )
-
-func fileOf(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
 
 func TestAdminCommandsWithTLS(t *testing.T) {
 	var plainRequests atomic.Int32
@@ -44,10 +34,10 @@ func TestAdminCommandsWithTLS(t *testing.T) {
 	defer secure.Close()
 	at, plainAt := secure.Listener.Addr().String(), plain.Listener.Addr().String()
 	otherName := strings.Replace(at, "127.0.0.1", "localhost", 1)
-	ca := fileOf(t, "server.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})))
+	ca := adminFileOf(t, "server.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})))
 	otherCA, key, _ := testcert.SelfSigned(t)
 	config := func(cert string) string {
-		return fileOf(t, "rondo.yml", fmt.Sprintf("admin: %s\nrequirepass: secret\ntls: {cert: %s, key: %s}\n", otherName, cert, key))
+		return adminFileOf(t, "rondo.yml", fmt.Sprintf("admin: %s\nrequirepass: secret\ntls: {cert: %s, key: %s}\n", otherName, cert, key))
 	}
 	own, other := config(ca), config(otherCA)
 	for _, c := range []struct{ env, args, want string }{
@@ -61,7 +51,7 @@ func TestAdminCommandsWithTLS(t *testing.T) {
 		{"", "scrub --config " + own, "Bearer secret; try rondo admin ring status --config " + own},
 		{"", "scrub --password given --config " + own, "Bearer given"},
 		{"", "scrub --user ops --cacert " + ca + " --addr https://ops:pw@" + at, "Basic b3BzOnB3"},
-		{"", "node list --config " + fileOf(t, "rondo.yml", "admin: off"), "setting admin is off"},
+		{"", "node list --config " + adminFileOf(t, "rondo.yml", "admin: off"), "setting admin is off"},
 		{"", "ring wait --healthy --timeout 0 --addr " + secure.URL, "ca.crt with --cacert"},
 		{"", "node list --cacert " + otherCA + " --addr " + at, "has not signed the node's certificate"},
 		{"", "node list --cacert " + ca + " --addr " + otherName, "not valid for localhost"},
@@ -70,7 +60,7 @@ func TestAdminCommandsWithTLS(t *testing.T) {
 		{"", "node list --cacert " + ca + " --addr " + plain.URL, "write https://"},
 		{"", "advise --cacert " + ca + " --addr " + at, "307"},
 	} {
-		code, out, errs := command(t, strings.Fields(c.env), strings.Fields("admin "+c.args)...)
+		code, out, errs := adminCommand(t, strings.Fields(c.env), strings.Fields("admin "+c.args)...)
 		if !strings.Contains(out+errs, c.want) || (code == 0) != (c.want == "the node") {
 			t.Errorf("%s %s: status %d, %s%s; want %q", c.env, c.args, code, out, errs, c.want)
 		}
@@ -78,7 +68,7 @@ func TestAdminCommandsWithTLS(t *testing.T) {
 	if n := plainRequests.Load(); n != 0 {
 		t.Errorf("%d requests without TLS", n)
 	}
-	if _, _, errs := command(t, nil, "admin", "node", "list", "--addr", plainAt); !strings.Contains(errs, "requires TLS. Give the cluster's ca.crt with --cacert") {
+	if _, _, errs := adminCommand(t, nil, "admin", "node", "list", "--addr", plainAt); !strings.Contains(errs, "requires TLS. Give the cluster's ca.crt with --cacert") {
 		t.Error(errs)
 	}
 }

@@ -91,7 +91,7 @@ func TestWatchSucceedsOnlyWhenConfirmed(t *testing.T) {
 		"a partition is given up": {"repair --partition 3", repair(maintain.Copies{Unchecked: 1}), "incomplete"},
 	} {
 		cases.Go(func() {
-			code, out, errs := command(t, nil, strings.Fields("admin "+c.command+" --watch --addr http://"+scriptedAdmin(t, c.answers...))...)
+			code, out, errs := adminCommand(t, nil, strings.Fields("admin "+c.command+" --watch --addr http://"+scriptedAdmin(t, c.answers...))...)
 			if (code == 0) != (c.failure == "") || !strings.Contains(errs, c.failure) {
 				t.Errorf("%s: status %d: %s%s", name, code, out, errs)
 			}
@@ -122,7 +122,7 @@ func TestChangeSaysWhatHappened(t *testing.T) {
 		{"ring status", []any{page(3, "copying")}, 0, "second pass"},
 		{"ring status", []any{stable}, 0, "holds the only copy"},
 	} {
-		status, out, errs := command(t, nil, strings.Fields("admin "+c.command+" --addr http://"+scriptedAdmin(t, c.answers...))...)
+		status, out, errs := adminCommand(t, nil, strings.Fields("admin "+c.command+" --addr http://"+scriptedAdmin(t, c.answers...))...)
 		if status != c.status || !strings.Contains(out+errs, c.want) {
 			t.Errorf("%s: status %d, want %d and %q: %s%s", c.command, status, c.status, c.want, out, errs)
 		}
@@ -148,7 +148,7 @@ func TestFailuresPrintJSON(t *testing.T) {
 			w.Header().Set(adminapi.CodeHeader, c.header)
 			http.Error(w, "the reason", c.status)
 		}))
-		status, out, errs := command(t, nil, strings.Fields("admin "+c.command+" --json --addr "+s.URL)...)
+		status, out, errs := adminCommand(t, nil, strings.Fields("admin "+c.command+" --json --addr "+s.URL)...)
 		s.Close()
 		var got adminapi.Failure
 		err := json.Unmarshal([]byte(out), &got)

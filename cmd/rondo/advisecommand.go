@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"strings"
 
@@ -17,12 +16,6 @@ const (
 	exitAdd    = 10
 	exitRemove = 11
 )
-
-// exitStatus ends the process with a status, and prints nothing more.
-type exitStatus int
-
-// Error implements error.
-func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
 func newAdvise(p process) *cobra.Command {
 	o, asJSON, l := &adminFlags{p: p}, false, advise.DefaultLimits()

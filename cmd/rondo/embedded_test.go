@@ -11,7 +11,7 @@ import (
 // startEmbedded starts a standalone node for a test that needs no process.
 func startEmbedded(t *testing.T, settings map[string]string) *embedded.Node {
 	t.Helper()
-	all := map[string]string{"operation-timeout": patience.String()}
+	all := map[string]string{"operation-timeout": "2m"}
 	maps.Copy(all, settings)
 	n, err := embedded.Start(t.Context(), embedded.Config{Dir: t.TempDir(), Settings: all})
 	if err != nil {
@@ -32,7 +32,7 @@ func TestRestoreKeepsTheAddressesOfAnEmbeddedNode(t *testing.T) {
 	n := startEmbedded(t, nil)
 	for _, args := range [][]string{{"backup", "monday", "--to", repository}, {"restore", "monday", "--from", repository, "--replace"}} {
 		harness.Dial(t, n.Addr()).Do("INCR", "count")
-		if code, out, errs := command(t, nil, append([]string{"admin", "--addr", n.AdminAddr()}, args...)...); code != 0 {
+		if code, out, errs := adminCommand(t, nil, append([]string{"admin", "--addr", n.AdminAddr()}, args...)...); code != 0 {
 			t.Fatalf("%s: %d: %s%s", args[0], code, out, errs)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -93,18 +92,5 @@ func TestMistakes(t *testing.T) {
 		if code, out, errs := command(t, nil, strings.Fields(line)...); code != 1 || out != "" || !strings.Contains(errs, want) {
 			t.Errorf("rondo %s: exit status %d, want 1 and %q:\n%s%s", line, code, want, out, errs)
 		}
-	}
-}
-
-func TestPlacementText(t *testing.T) {
-	for reason := ring.FewNodes; reason.String() != "unknown"; reason++ {
-		text := placementText(ring.Relaxation{Reason: reason, Got: 2, Wanted: 3}.String())
-		if strings.Contains(text, reason.String()) || !strings.Contains(text, " 2") || !strings.Contains(text, " 3 ") {
-			t.Errorf("%v: %s", reason, text)
-		}
-	}
-	text := placementText(ring.Relaxation{Reason: ring.FewNodes, DC: "eu", Got: 1, Wanted: 3}.String())
-	if text != "too few nodes in dc \"eu\" for 3 copies of each key: add nodes (now 1)\n" {
-		t.Error(text)
 	}
 }

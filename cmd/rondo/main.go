@@ -22,11 +22,7 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"os"
-	"strings"
 )
 
 func main() {
@@ -36,62 +32,5 @@ func main() {
 	os.Exit(code)
 }
 
-// process is the part of the process that commands may use.
-type process struct {
-	env []string
-	in  io.Reader // nil: no input
-	out io.Writer // results
-	err io.Writer // logs and errors
-
-	nodeFile string // the configuration file of this machine's node, which need not exist
-}
-
-// variable returns the value of an environment variable; empty if it is not set.
-func (p process) variable(name string) string {
-	for _, pair := range p.env {
-		if value, ok := strings.CutPrefix(pair, name+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
-
 // run executes one command line and returns the exit status.
-func run(ctx context.Context, args []string, p process) int {
-	root := newRoot(p)
-	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
-	if err == nil {
-		return 0
-	}
-	if answer := exitStatus(0); errors.As(err, &answer) {
-		return int(answer)
-	}
-	return printError(p.err, err)
-}
-
-// printError prints the error that ends the process, and returns the exit status.
-func printError(stderr io.Writer, err error) int {
-	for line := range strings.SplitSeq(explain(err), "\n") {
-		_, _ = fmt.Fprintf(stderr, "rondo: %s\n", line) // stderr is closed: there is nowhere to report it
-	}
-	if f := (*failure)(nil); errors.As(err, &f) {
-		return f.status
-	}
-	return 1
-}
-
-// failure is an error that ends the process with another status than 1.
-type failure struct {
-	status int
-	err    error
-}
-
-// Error implements error.
-func (f *failure) Error() string { return f.err.Error() }
-
-// Unwrap returns the error.
-func (f *failure) Unwrap() error { return f.err }
-
-// errHelp makes a command without a subcommand fail after it has printed its help.
-var errHelp = errors.New("a command is missing; see above")
+func run(ctx context.Context, args []string, p process) int { return p.execute(ctx, newRoot(p), args) }

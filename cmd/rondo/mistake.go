@@ -15,6 +15,16 @@ import (
 	"github.com/rondokv/rondo/migrate/redisconf"
 )
 
+// install gives a program the help texts and the explanations of this package. Call it after all commands have been added to root.
+func install(root *cobra.Command) {
+	root.SilenceUsage = true  // an error is one line, not a screen
+	root.SilenceErrors = true // the caller prints it
+	root.CompletionOptions.HiddenDefaultCmd = true
+	root.SetFlagErrorFunc(flagError)
+	root.SetHelpFunc(help.Print)
+	explainArguments(root)
+}
+
 // knownCommand refuses arguments of a command that has subcommands.
 func knownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
@@ -114,4 +124,24 @@ func flagError(cmd *cobra.Command, err error) error {
 		return conf.FlagError(err) // it also knows misspelt names of Redis
 	}
 	return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
+}
+
+// helpAndFail runs a command group that was called without a subcommand.
+func helpAndFail(cmd *cobra.Command, _ []string) error {
+	if err := cmd.Help(); err != nil {
+		return err
+	}
+	return errHelp
+}
+
+// errHelp makes a command without a subcommand fail after it has printed its help.
+var errHelp = errors.New("a command is missing; see above")
+
+// shellWord quotes text for a shell, where that is necessary.
+func shellWord(text string) string {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@,+="
+	if text != "" && strings.Trim(text, safe) == "" {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

@@ -2,16 +2,12 @@ package main
 
 import (
 	"bytes"
-	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -21,71 +17,6 @@ func answering(t *testing.T, status int, body string) string {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, status) }))
 	t.Cleanup(s.Close)
 	return s.Listener.Addr().String()
-}
-
-func TestANodeAtTheDefaultAddressWinsOverTheFile(t *testing.T) {
-	const own, closed = "127.0.0.1:2", "127.0.0.1:0"
-	plain, secure := answering(t, http.StatusServiceUnavailable, ""), answering(t, http.StatusUpgradeRequired, "")
-	p := process{nodeFile: fileOf(t, "rondo.yml", "admin: "+own+"\nrequirepass: secret\n")}
-	for addr, want := range map[string]string{plain: plain, secure: own, closed: own} {
-		if c, ofFile := p.localClient(t.Context(), addr); c.Addr != want || ofFile != (want == own) || c.Fallback != nil || (c.Password != "") != (want == own) {
-			t.Errorf("with the default %s: %+v, want %s", addr, c, want)
-		}
-	}
-	p.nodeFile = fileOf(t, "rondo.yml", "admin: "+plain+"\nrequirepass: secret\n")
-	if c, _ := p.localClient(t.Context(), plain); c.Password != "" || c.Fallback.String() != ":secret" {
-		t.Errorf("the file's own node: %+v", c)
-	}
-}
-
-func TestAStartingNodeAtTheDefaultAddress(t *testing.T) {
-	t.Parallel()
-	starting, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer starting.Close()
-	addr := starting.Addr().String()
-	for admin, want := range map[string]bool{addr: true, "127.0.0.1:2": false} {
-		p := process{nodeFile: fileOf(t, "rondo.yml", "admin: "+admin)}
-		if c, ofFile := p.localClient(t.Context(), addr); c.Addr != addr || ofFile != want {
-			t.Errorf("the file has %s: %+v, from the file: %t", admin, c, ofFile)
-		}
-	}
-}
-
-// The script is "rondo server & rondo admin ring wait --healthy", on a machine whose packaged node is healthy.
-func TestWaitTurnsToANodeThatStartsAtTheDefaultAddress(t *testing.T) {
-	t.Parallel()
-	const ring = `{"state": "%s", "health": {"verdict": "HEALTHY"}}`
-	var started atomic.Bool
-	var asked atomic.Int64
-	packaged := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		started.Store(true)
-		_, _ = fmt.Fprintf(w, ring, "packaged")
-	}))
-	defer packaged.Close()
-	second := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !started.Load() {
-			panic(http.ErrAbortHandler)
-		}
-		if r.URL.Path == "/admin/ring" {
-			asked.Add(1)
-		}
-		_, _ = fmt.Fprintf(w, ring, "second")
-	}))
-	defer second.Close()
-
-	var out bytes.Buffer
-	o := &adminFlags{asJSON: true, p: process{out: &out, err: &out, nodeFile: fileOf(t, "rondo.yml", "admin: "+packaged.Listener.Addr().String())}}
-	cmd := &cobra.Command{RunE: func(cmd *cobra.Command, _ []string) error { return o.waitHealthy(cmd.Context(), time.Minute) }}
-	o.bindNode(cmd)
-	o.addr = second.Listener.Addr().String()
-	cmd.SetArgs([]string{})
-	err := cmd.ExecuteContext(t.Context())
-	if err != nil || !strings.Contains(out.String(), "second") || asked.Load() < settledPolls {
-		t.Errorf("%v, after %d queries of the second node: %s", err, asked.Load(), &out)
-	}
 }
 
 func TestFlagsAndVariablesWinOverTheNodeFile(t *testing.T) {
@@ -130,21 +61,25 @@ func TestAnEmptyValueNamesAnotherNode(t *testing.T) {
 	}
 }
 
-func TestAnUnreadableNodeFileAsksForSudo(t *testing.T) {
+func TestBackupListAsksForSudo(t *testing.T) {
 	var out bytes.Buffer
-	p := process{out: &out, err: &out, nodeFile: filepath.Join(t.TempDir(), "rondo.yml")}
-	if err := os.WriteFile(p.nodeFile, nil, 0); err != nil {
+	p := process{out: &out, err: &out, nodeFile: fileOf(t, "rondo.yml", "")}
+	if err := os.Chmod(p.nodeFile, 0); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.ReadFile(p.nodeFile); err == nil {
 		t.Skip("this user can read every file")
 	}
-	if p.localClient(t.Context(), answering(t, http.StatusOK, "")); out.Len() > 0 {
-		t.Errorf("a node answers, but: %s", &out)
+	if code := run(t.Context(), []string{"backup", "list"}, p); code != 1 || strings.Count(out.String(), "with sudo") != 1 {
+		t.Error(code, &out)
 	}
-	p.localClient(t.Context(), answering(t, http.StatusUpgradeRequired, ""))
-	run(t.Context(), []string{"backup", "list"}, p)
-	if strings.Count(out.String(), "with sudo") != 2 {
-		t.Error(&out)
+}
+
+func fileOf(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
+	return path
 }

@@ -30,3 +30,16 @@ func TestPeersSettingFitsTheRing(t *testing.T) {
 		t.Errorf("the default is %d, want %d", got, ring.DefaultPeers)
 	}
 }
+
+func TestPlacementText(t *testing.T) {
+	for reason := ring.FewNodes; reason.String() != "unknown"; reason++ {
+		text := placementText(ring.Relaxation{Reason: reason, Got: 2, Wanted: 3}.String())
+		if strings.Contains(text, reason.String()) || !strings.Contains(text, " 2") || !strings.Contains(text, " 3 ") {
+			t.Errorf("%v: %s", reason, text)
+		}
+	}
+	text := placementText(ring.Relaxation{Reason: ring.FewNodes, DC: "eu", Got: 1, Wanted: 3}.String())
+	if text != "too few nodes in dc \"eu\" for 3 copies of each key: add nodes (now 1)\n" {
+		t.Error(text)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,6 +24,7 @@ type progressLine struct {
 	drawn      bool // the terminal's last line is a progress line
 }
 
+// newProgressLine returns a line that writes to w.
 func newProgressLine(w io.Writer) *progressLine {
 	l := &progressLine{w: w}
 	if f, ok := w.(*os.File); ok {
@@ -77,4 +79,11 @@ func (l *progressLine) clearLocked() {
 func percent(done, total int64) string {
 	done, total = max(done, 0), max(total, done, 1)
 	return fmt.Sprintf("%s %d%%", bar(uint64(done), uint64(total)), 100*done/total)
+}
+
+// bar draws a progress bar.
+func bar[N int | uint64](done, all N) string {
+	const width = 30
+	full := int(width * min(done, all) / max(all, 1))
+	return "[" + strings.Repeat("#", full) + strings.Repeat(".", width-full) + "]"
 }

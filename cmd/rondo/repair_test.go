@@ -29,11 +29,11 @@ func TestWatchWaits(t *testing.T) {
 func TestRepairOfStandaloneNode(t *testing.T) {
 	t.Parallel()
 	admin := startEmbedded(t, nil).AdminAddr()
-	code, out, errs := command(t, nil, "admin", "repair", "--watch", "--addr", admin)
+	code, out, errs := adminCommand(t, nil, "admin", "repair", "--watch", "--addr", admin)
 	if code != 0 || !strings.Contains(out, "nothing to repair") {
 		t.Errorf("repair: %d: %s%s", code, out, errs)
 	}
-	code, out, errs = command(t, nil, "admin", "ring", "status", "--addr", admin)
+	code, out, errs = adminCommand(t, nil, "admin", "ring", "status", "--addr", admin)
 	if code != 0 || strings.Contains(out, "not compared") {
 		t.Errorf("status: %d: %s%s", code, out, errs)
 	}

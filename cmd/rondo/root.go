@@ -19,33 +19,18 @@ func newRoot(p process) *cobra.Command {
 		Example: `  rondo server                        # one node on 127.0.0.1:6379
   rondo dev                           # three nodes on this machine
   rondo status --addr 127.0.0.1:7001  # the health of that cluster`,
-		Args:          knownCommand,
-		RunE:          helpAndFail,
-		SilenceUsage:  true, // an error is one line, not a screen
-		SilenceErrors: true, // run prints it
+		Args: knownCommand,
+		RunE: helpAndFail,
 	}
-	root.SetOut(p.out)
-	root.SetErr(p.err)
-	root.SetFlagErrorFunc(flagError)
-	root.SetHelpFunc(help.Print)
-	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
+	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p, newNodeID(p)), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
 	root.AddCommand(newStatus(p), newMan())
 	help.GroupCommands(root, "Run", "server", "dev", "config", "cert")
 	help.GroupCommands(root, "Operate", "status", "admin", "backup", "restore", "tier")
 	help.GroupCommands(root, "Move from and to Redis", "check", "import", "compare", "export")
-	explainArguments(root)
+	install(root)
 	return root
-}
-
-// helpAndFail runs a command group that was called without a subcommand.
-func helpAndFail(cmd *cobra.Command, _ []string) error {
-	if err := cmd.Help(); err != nil {
-		return err
-	}
-	return errHelp
 }
 
 func newVersion() *cobra.Command {

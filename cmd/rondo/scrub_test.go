@@ -13,7 +13,7 @@ import (
 func TestScrubAlone(t *testing.T) {
 	t.Parallel()
 	admin := startEmbedded(t, map[string]string{"scrub.interval": "off"}).AdminAddr()
-	code, out, errs := command(t, nil, "admin", "scrub", "--watch", "--addr", admin)
+	code, out, errs := adminCommand(t, nil, "admin", "scrub", "--watch", "--addr", admin)
 	if code != 0 || !strings.HasSuffix(out, "nothing is damaged\n") {
 		t.Fatalf("%d: %s%s", code, out, errs)
 	}

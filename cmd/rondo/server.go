@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -14,7 +13,6 @@ import (
 
 	_ "github.com/rondokv/rondo/cmd/rondo/malloc" // tunes C's allocator
 	"github.com/rondokv/rondo/conf"
-	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/node"
 )
 
@@ -42,7 +40,7 @@ in the file that --config names; docs/configuration.md lists them.`,
 			defer stderr.Close()
 			defer stdout.Close()
 			if err := serve(cmd.Context(), l, process{env: p.env, out: stdout, err: stderr}); err != nil {
-				return exitStatus(printError(stderr, err)) // through the queue, or a blocked reader would keep the process alive
+				return exitStatus(printError(stderr, "rondo", err)) // through the queue, or a blocked reader would keep the process alive
 			}
 			return nil
 		},
@@ -138,27 +136,6 @@ func adminURL(info node.Info) string {
 		return "https://" + net.JoinHostPort(host, port)
 	}
 	return "http://" + net.JoinHostPort(host, port)
-}
-
-// explain returns the text that an operator sees of an error that ends the process. Most errors need no change.
-func explain(err error) string {
-	if known := explainStore(err); known != "" {
-		return known
-	}
-	if errors.Is(err, os.ErrPermission) {
-		return err.Error() + " (is the directory or file of another user?)"
-	}
-	return err.Error()
-}
-
-// explainStore removes the package's name from an error of the store: the rest is written for operators.
-func explainStore(err error) string {
-	for _, known := range []error{engine.ErrLocked, engine.ErrForeign, engine.ErrTruncatedLog, engine.ErrCorrupt, engine.ErrNewerFormat} {
-		if errors.Is(err, known) {
-			return strings.TrimPrefix(err.Error(), "engine: ")
-		}
-	}
-	return ""
 }
 
 // cliAddress formats an address as options of redis-cli, without its defaults.

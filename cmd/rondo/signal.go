@@ -9,39 +9,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// exitInterrupted is the exit status that shells report for a command that was ended by SIGINT.
-const exitInterrupted = 130
-
-// stopOnSignal returns a context that the first SIGINT or SIGTERM ends. The second one ends the process at once. That loses no
-// acknowledged write, since the kernel already has it.
-func stopOnSignal(parent context.Context) (ctx context.Context, stop func()) {
-	ctx, cancel := context.WithCancel(parent)
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
-	done := make(chan struct{})
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		select {
-		case <-signals:
-		case <-done:
-			return
-		}
-		cancel()
-		select {
-		case <-signals:
-			os.Exit(exitInterrupted)
-		case <-done:
-		}
-	}()
-	return ctx, func() {
-		signal.Stop(signals)
-		close(done)
-		<-ended
-		cancel()
-	}
-}
-
 // onHangup calls fn for every SIGHUP until stop is called, which waits for the last call.
 func onHangup(fn func()) (stop func()) {
 	hangups := make(chan os.Signal, 1)
