@@ -106,7 +106,7 @@ linters:
     presets: [std-error-handling]
     rules:
       # Only the packages of a running node. Package backup gets its paths from engine.DirOf.
-      - {linters: [forbidigo], path-except: '^(engine|cluster|server|node|admin/adminhttp)/'}
+      - {linters: [forbidigo], path-except: '^(engine|cluster|server|node|admin/(adminhttp|backuprunner))/'}
       - {linters: [forbidigo], path: '_test\.go$'}
 formatters:
   enable: [gofmt]

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminhttp"
+	"github.com/rondokv/rondo/admin/backuprunner"
 	"github.com/rondokv/rondo/admin/console"
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/admin/restorer"
@@ -99,7 +100,7 @@ type Node struct {
 	meter     *usage.Meter
 	conflicts *conflict.Monitor
 	api       *adminhttp.API
-	backups   *adminhttp.Runner
+	backups   *backuprunner.Runner
 	restorer  *restorer.Restorer
 	console   *console.Console
 	events    server.KeyEvents
@@ -235,7 +236,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 	n.restorer = n.newRestorer(cfg, storage)
 	host, _, _ := net.SplitHostPort(n.advertise) // newServer reports a malformed address
 	n.gate = login.NewGate(n.serving.Load, host)
-	n.backups = adminhttp.NewRunner(adminhttp.RunnerOptions{
+	n.backups = backuprunner.New(backuprunner.Options{
 		Log: n.log, Store: n.store, Name: n.description.Name, Advertise: n.advertise, ClusterName: cfg.ClusterName,
 		Standalone: n.state == nil, Membership: n.connected.Load, Serving: n.servingCore, Restoring: n.restorer.Downloading,
 		Backup: backup.Taking{Program: n.version, Dir: cfg.Dir},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/admin/backuprunner"
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/admin/restorer"
 	"github.com/rondokv/rondo/admin/usage"
@@ -36,7 +37,7 @@ type Options struct {
 	BackupTo           string      // the setting backup.to
 	EncryptsBackups    bool        // backup.public-keys is set
 	NeedsLocalQuorum   func() bool // see adminapi.Ring; nil: false
-	Backups            *Runner
+	Backups            *backuprunner.Runner
 	Restorer           *restorer.Restorer
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/admin/backuprunner"
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/backup"
 	"github.com/rondokv/rondo/cluster"
@@ -67,7 +68,7 @@ func newRig(t testing.TB, requirePass string) *rig {
 	r.api = New(Options{
 		Log: slog.New(slog.DiscardHandler), Store: store, Core: func() *cluster.Node { return core }, Server: serving,
 		Gate: login.NewGate(serving, "db1"),
-		Backups: NewRunner(RunnerOptions{
+		Backups: backuprunner.New(backuprunner.Options{
 			Log: slog.New(slog.DiscardHandler), Store: store, Standalone: true, Serving: func() *cluster.Node { return core },
 			Backup: backup.Taking{Dir: dir}, BackupRate: func() int64 { return 0 },
 		}),

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminhttp"
+	"github.com/rondokv/rondo/admin/backuprunner"
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/admin/usage"
 	"github.com/rondokv/rondo/cluster"
@@ -64,7 +65,7 @@ func newRig(t *testing.T, protected bool) *rig {
 	serving := func() *server.Server { return r.srv }
 	api := adminhttp.New(adminhttp.Options{
 		Log: slog.New(slog.DiscardHandler), Store: store, Meter: usage.New(store, dir, time.Minute), Core: func() *cluster.Node { return core }, Server: serving,
-		Backups: adminhttp.NewRunner(adminhttp.RunnerOptions{Store: store}),
+		Backups: backuprunner.New(backuprunner.Options{Store: store}),
 	})
 	r.console = New(Options{API: api, Server: serving, Gate: login.NewGate(serving, "node1.example")})
 	r.console.Register(r.mux)

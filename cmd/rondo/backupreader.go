@@ -15,13 +15,14 @@ import (
 	"github.com/rondokv/rondo/backup/merge"
 	"github.com/rondokv/rondo/backup/moment"
 	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/migrate/extract"
 )
 
 // backupReader holds the flags of a command that reads the keys of a backup.
 type backupReader struct {
-	p        process
+	p        cli.Process
 	names    []string // one name in a repository, or the directories of a local backup
 	location string
 	at       *time.Time // see bindAt; nil: only the backup
@@ -31,7 +32,7 @@ type backupReader struct {
 }
 
 func (r *backupReader) bind(cmd *cobra.Command) {
-	bindAt(cmd, &r.at)
+	cli.BindAt(cmd, &r.at)
 	bindSelection(cmd, &r.options.Keys)
 	cmd.Flags().StringVar(&r.options.TempDir, "temp-dir", "", "directory with space for one unencrypted copy of the backup's data (default: TMPDIR, or /tmp)")
 	conf.BindSome(cmd.Flags(), isRepositorySetting)
@@ -39,22 +40,22 @@ func (r *backupReader) bind(cmd *cobra.Command) {
 }
 
 // read calls use with the open backup, and then deletes its temporary files.
-func (r *backupReader) read(cmd *cobra.Command, progress *progressLine, use func(*extract.Backup) error) (err error) {
+func (r *backupReader) read(cmd *cobra.Command, progress *cli.ProgressLine, use func(*extract.Backup) error) (err error) {
 	o := r.options
 	if o.Members, err = r.members(cmd, &o.Replay); err != nil {
 		return err
 	}
 	m := o.Members[0].Manifest
-	progress.say(fmt.Sprintf("Reading the backup %s, made at %s.", m.Name, m.Began.UTC().Format(time.RFC3339)))
+	progress.Say(fmt.Sprintf("Reading the backup %s, made at %s.", m.Name, m.Began.UTC().Format(time.RFC3339)))
 	if r.at != nil {
-		progress.say(replayText(*r.at, r.point.Time()))
+		progress.Say(cli.ReplayText(*r.at, r.point.Time()))
 	}
 	o.Version = version()
-	o.Warn = func(text string) { progress.say("Warning: " + text + ".") }
+	o.Warn = func(text string) { progress.Say("Warning: " + text + ".") }
 	for _, text := range r.point.Warnings {
 		o.Warn(text)
 	}
-	o.Progress = func(done, all int64) { progress.show("unpacking", percent(done, all)) }
+	o.Progress = func(done, all int64) { progress.Show("unpacking", cli.Percent(done, all)) }
 	b, err := extract.Open(cmd.Context(), o)
 	if err != nil {
 		return orInterrupted(cmd, err)
@@ -105,7 +106,7 @@ func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merg
 	case local:
 		return localMembers(r.names)
 	}
-	l, err := r.p.locationSettings(cmd, r.location != "")
+	l, err := r.p.LocationSettings(cmd, r.location != "")
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +116,7 @@ func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merg
 	} else if location == "" {
 		return nil, fmt.Errorf("name the repository with --from, or give a --config that sets backup.to. For a local backup, write its directory as ./%s", name)
 	}
-	repo, err := repository.Open(cmd.Context(), location, repository.OptionsOf(l.Config, r.p.env))
+	repo, err := repository.Open(cmd.Context(), location, repository.OptionsOf(l.Config, r.p.Env))
 	if err != nil {
 		return nil, err
 	}

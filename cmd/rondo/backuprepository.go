@@ -16,12 +16,14 @@ import (
 
 	"github.com/rondokv/rondo/backup/encryption"
 	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
+	"github.com/rondokv/rondo/cmd/rondo/help"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/stdx"
 )
 
 // newRepository makes the commands that work on a backup repository without a node.
-func newRepository(p process) *cobra.Command {
+func newRepository(p cli.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
 		Short: "List, verify and prune the backups in a repository",
@@ -31,8 +33,8 @@ To make a backup, use rondo admin backup.
 The S3 endpoint and credentials come from --config, the backup.* flags, the RONDO_BACKUP_*
 variables, or the standard AWS variables and credentials file. If nothing names a repository,
 an endpoint or a node (RONDO_ADDR), the settings come from /etc/rondo/rondo.yml.`,
-		Args: knownCommand,
-		RunE: helpAndFail,
+		Args: help.KnownCommand,
+		RunE: help.PrintAndFail,
 	}
 	cmd.AddCommand(newBackupList(p), newBackupVerify(p), newBackupPrune(p), newBackupKeygen(p), newRestoreKeys(p))
 	return cmd
@@ -40,7 +42,7 @@ an endpoint or a node (RONDO_ADDR), the settings come from /etc/rondo/rondo.yml.
 
 // repositoryFlags holds the flags of a command on a repository.
 type repositoryFlags struct {
-	p      process
+	p      cli.Process
 	asJSON bool
 	ofTier bool // the command also takes the S3 settings of the tier
 }
@@ -61,7 +63,7 @@ func isRepositorySetting(s conf.Setting) bool {
 
 // open opens the repository in the first argument, or else that in backup.to.
 func (o *repositoryFlags) open(cmd *cobra.Command, args []string) (*repository.Repository, error) {
-	l, err := o.p.locationSettings(cmd, len(args) > 0)
+	l, err := o.p.LocationSettings(cmd, len(args) > 0)
 	if err != nil {
 		return nil, err
 	}
@@ -72,21 +74,21 @@ func (o *repositoryFlags) open(cmd *cobra.Command, args []string) (*repository.R
 	if location == "" {
 		return nil, errors.New("name the repository: a directory, or s3://bucket/prefix. Or give a --config that sets backup.to")
 	}
-	return repository.Open(cmd.Context(), location, repository.OptionsOf(l.Config, o.p.env))
+	return repository.Open(cmd.Context(), location, repository.OptionsOf(l.Config, o.p.Env))
 }
 
 // print prints a value with --json, and otherwise a text.
 func (o *repositoryFlags) print(value any, text string) error {
 	if o.asJSON {
-		out := json.NewEncoder(o.p.out)
+		out := json.NewEncoder(o.p.Out)
 		out.SetIndent("", "  ")
 		return out.Encode(value)
 	}
-	_, err := io.WriteString(o.p.out, text)
+	_, err := io.WriteString(o.p.Out, text)
 	return err
 }
 
-func newBackupList(p process) *cobra.Command {
+func newBackupList(p cli.Process) *cobra.Command {
 	o := &repositoryFlags{p: p}
 	return o.bind(&cobra.Command{
 		Use:     "list [location]",
@@ -112,7 +114,7 @@ func newBackupList(p process) *cobra.Command {
 	})
 }
 
-func newBackupVerify(p process) *cobra.Command {
+func newBackupVerify(p cli.Process) *cobra.Command {
 	o := &repositoryFlags{p: p}
 	return o.bind(&cobra.Command{
 		Use:   "verify [location [name]]",
@@ -130,12 +132,12 @@ The exit status is 0 only if there is a finished backup, and nothing is damaged.
 			if err != nil {
 				return err
 			}
-			name, line := "", newProgressLine(p.err)
+			name, line := "", cli.NewProgressLine(p.Err)
 			if len(args) > 1 {
 				name = args[1]
 			}
-			v, err := repo.Verify(cmd.Context(), name, func(done, all int64) { line.show("verifying", percent(done, all)) })
-			if line.end(); v == nil {
+			v, err := repo.Verify(cmd.Context(), name, func(done, all int64) { line.Show("verifying", cli.Percent(done, all)) })
+			if line.End(); v == nil {
 				return err
 			}
 			if err != nil {
@@ -157,7 +159,7 @@ func verifiedError(v *repository.Verified) error {
 	return nil
 }
 
-func newBackupPrune(p process) *cobra.Command {
+func newBackupPrune(p cli.Process) *cobra.Command {
 	o := &repositoryFlags{p: p}
 	var policy repository.Policy
 	cmd := &cobra.Command{
@@ -180,7 +182,7 @@ remaining backup needs. It is safe to run during a backup.`,
 				return err
 			}
 			policy.Names = args[min(1, len(args)):]
-			done, err := pruneInTurn(cmd.Context(), repo, policy, p.err)
+			done, err := pruneInTurn(cmd.Context(), repo, policy, p.Err)
 			if err != nil {
 				return err
 			}
@@ -214,7 +216,7 @@ func pruneInTurn(ctx context.Context, repo *repository.Repository, policy reposi
 	return done, err
 }
 
-func newBackupKeygen(p process) *cobra.Command {
+func newBackupKeygen(p cli.Process) *cobra.Command {
 	return &cobra.Command{
 		Use:   "keygen <file>",
 		Short: "Make a key for encrypted backups",
@@ -227,9 +229,9 @@ backup.public-keys of all nodes. To read a backup, name the file in backup.key-f
 			if err != nil {
 				return err
 			}
-			_, _ = fmt.Fprintf(p.err, "Keep a copy of %s in a safe place: backups cannot be read without it.\n"+
+			_, _ = fmt.Fprintf(p.Err, "Keep a copy of %s in a safe place: backups cannot be read without it.\n"+
 				"Set backup.public-keys on all nodes to:\n", args[0]) // only advice
-			_, err = fmt.Fprintln(p.out, public)
+			_, err = fmt.Fprintln(p.Out, public)
 			return err
 		},
 	}

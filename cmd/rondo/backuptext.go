@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/backup/moment"
 	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -94,13 +95,13 @@ func backupsTable(all []repository.Backup) string {
 		if b.Finished {
 			size = humanize.IBytes(uint64(b.Bytes()))
 		}
-		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%d of %d\t%s\t%s", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), orDash(b.Cluster),
+		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%d of %d\t%s\t%s", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), cli.OrDash(b.Cluster),
 			len(b.Members), len(b.Members)+len(b.Missing), size, backupState(b))
 		for _, key := range b.PublicKeys {
 			table += fmt.Sprintf("\t%.12s...", key)
 		}
 	}
-	return aligned(table + "\n")
+	return cli.Aligned(table + "\n")
 }
 
 func readingText(h object.HLC) string { return moment.Format(repository.TimeOf(h)) }

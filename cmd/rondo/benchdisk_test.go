@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/bench/disk"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/test/testenv"
 )
@@ -115,7 +116,7 @@ func TestBenchDiskCleansUpWhenInterrupted(t *testing.T) {
 	args := diskArgs(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if code := run(ctx, args, process{out: io.Discard, err: cancelOnWrite(cancel)}); code != 1 {
+	if code := run(ctx, args, cli.Process{Out: io.Discard, Err: cancelOnWrite(cancel)}); code != 1 {
 		t.Errorf("exit status %d", code)
 	}
 }

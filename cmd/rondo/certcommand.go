@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/admin/certs"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
+	"github.com/rondokv/rondo/cmd/rondo/help"
 )
 
 const defaultCertDir = "rondo-cluster"
@@ -20,8 +22,8 @@ func newCert() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cert",
 		Short: "Create the certificates, keys and configuration of a secure cluster",
-		Args:  knownCommand,
-		RunE:  helpAndFail,
+		Args:  help.KnownCommand,
+		RunE:  help.PrintAndFail,
 	}
 	cmd.AddCommand(newCertCreate(), newCertAdd(), newCertClient(), newCertRenew(), newCertShow())
 	return cmd
@@ -107,8 +109,8 @@ its settings and passwords, and clients need TLS only if they needed it before.`
 		return fmt.Sprintf("Created the cluster's files in %s. Keep this directory safe: it has the authority's key and the passwords.\n\n%s\n"+
 			"Then wait for the cluster, and try it:\n\n  rondo admin ring wait --healthy --config %s\n"+
 			"  REDISCLI_AUTH=$(cat %s) redis-cli --tls --cacert %s --user %s -c -h %s -p %d set hello world\n",
-			o.Dir, startText(o, nodes), shellWord(filepath.Join(o.NodeDir(nodes[0]), "rondo.yml")),
-			shellWord(o.PasswordFile(user)), shellWord(o.CAFile()), user, nodes[0].Host, nodes[0].Port), nil
+			o.Dir, startText(o, nodes), help.ShellWord(filepath.Join(o.NodeDir(nodes[0]), "rondo.yml")),
+			help.ShellWord(o.PasswordFile(user)), help.ShellWord(o.CAFile()), user, nodes[0].Host, nodes[0].Port), nil
 	})
 }
 
@@ -126,16 +128,16 @@ func growCluster(o certs.Options, from string, nodes []certs.Node) (string, erro
 	if old.TLSCert != "" {
 		text += "Give each new node its own files for tls.cert and tls.key.\n"
 	}
-	files := shellWord(o.NodeDir(nodes[0])) + "/*"
+	files := help.ShellWord(o.NodeDir(nodes[0])) + "/*"
 	if certs.OnOneMachine(nodes) {
 		dir := filepath.Dir(from)
-		text += fmt.Sprintf("\nCopy the standalone node's new files, and restart it with --config %s:\n\n  cp %s %s\n", shellWord(filepath.Join(dir, "rondo.yml")), files, shellWord(dir))
+		text += fmt.Sprintf("\nCopy the standalone node's new files, and restart it with --config %s:\n\n  cp %s %s\n", help.ShellWord(filepath.Join(dir, "rondo.yml")), files, help.ShellWord(dir))
 	} else {
 		text += "\nRestart the standalone node with its new files:\n\n" + installText(nodes[0].Host, files, " && sudo systemctl restart rondo")
 	}
 	text += "\n" + startText(o, nodes[1:]) + "\nThen wait for the cluster:\n\n"
 	for _, n := range nodes[1:] {
-		text += "  rondo admin ring wait --healthy --config " + shellWord(filepath.Join(o.NodeDir(n), "rondo.yml")) + "\n"
+		text += "  rondo admin ring wait --healthy --config " + help.ShellWord(filepath.Join(o.NodeDir(n), "rondo.yml")) + "\n"
 	}
 	return text, nil
 }
@@ -146,13 +148,13 @@ func startText(o certs.Options, nodes []certs.Node) string {
 		text := "Start each node:\n\n"
 		for _, n := range nodes {
 			dir := o.NodeDir(n)
-			text += fmt.Sprintf("  rondo server --config %s >%s 2>&1 &\n", shellWord(filepath.Join(dir, "rondo.yml")), shellWord(filepath.Join(dir, "log")))
+			text += fmt.Sprintf("  rondo server --config %s >%s 2>&1 &\n", help.ShellWord(filepath.Join(dir, "rondo.yml")), help.ShellWord(filepath.Join(dir, "log")))
 		}
 		return text
 	}
 	text := "Install Rondo's package on each machine. Then copy the node's files there, and start the node:\n\n"
 	for _, n := range nodes {
-		text += installText(n.Host, shellWord(o.NodeDir(n))+"/*", " && sudo systemctl enable --now rondo")
+		text += installText(n.Host, help.ShellWord(o.NodeDir(n))+"/*", " && sudo systemctl enable --now rondo")
 	}
 	return text
 }
@@ -165,7 +167,7 @@ func installText(host, files, then string) string {
 	}
 	return fmt.Sprintf("  ssh %[1]s mkdir -pm 700 rondo-node && scp %[2]s %[3]s\n"+
 		"  ssh -t %[1]s 'sudo install -o rondo -g rondo -m 600 rondo-node/* /etc/rondo && rm -r rondo-node%[4]s'\n",
-		shellWord(host), files, shellWord(target+":rondo-node"), then)
+		help.ShellWord(host), files, help.ShellWord(target+":rondo-node"), then)
 }
 
 func newCertAdd() *cobra.Command {
@@ -232,7 +234,7 @@ func newCertClient() *cobra.Command {
 		}
 		cert, key := o.ClientFiles(args[0])+".crt", o.ClientFiles(args[0])+".key"
 		return fmt.Sprintf("Created %s and %s.\nNodes ask for the certificate once you set tls.client-ca in their rondo.yml. Clients still log in with a password.\n\n"+
-			"  redis-cli --tls --cacert %s --cert %s --key %s\n", cert, key, shellWord(o.CAFile()), shellWord(cert), shellWord(key)), nil
+			"  redis-cli --tls --cacert %s --cert %s --key %s\n", cert, key, help.ShellWord(o.CAFile()), help.ShellWord(cert), help.ShellWord(key)), nil
 	})
 }
 
@@ -256,7 +258,7 @@ func newCertRenew() *cobra.Command {
 		for _, f := range r.Nodes {
 			text += "Renewed " + f.File + ".\n"
 			if host := f.Names()[0]; !certs.OnOneMachine([]certs.Node{{Host: host}}) {
-				copies += installText(host, shellWord(filepath.Dir(f.File))+"/*.crt", "")
+				copies += installText(host, help.ShellWord(filepath.Dir(f.File))+"/*.crt", "")
 			}
 		}
 		if copies != "" {
@@ -287,7 +289,7 @@ func newCertShow() *cobra.Command {
 					table += fmt.Sprintf("%s\t%s\t%s\t%s\n", f.File, f.Use(), escapedName(strings.Join(f.Names(), ", ")), expiryText(f.Cert.NotAfter, time.Now()))
 				}
 			}
-			_, err := io.WriteString(cmd.OutOrStdout(), aligned(table))
+			_, err := io.WriteString(cmd.OutOrStdout(), cli.Aligned(table))
 			return err
 		},
 	}

@@ -6,11 +6,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/migrate/check"
 	"github.com/rondokv/rondo/migrate/redisconf"
 )
 
-func newCheck(p process) *cobra.Command {
+func newCheck(p cli.Process) *cobra.Command {
 	var source endpointFlags
 	asJSON, sample := false, check.DefaultSample
 	cmd := &cobra.Command{
@@ -50,7 +51,7 @@ Exit status: 1 if something will not work, or after an error; otherwise 0.`,
 				err = r.Write(cmd.OutOrStdout())
 			}
 			if err == nil && len(r.WillNotWork) > 0 {
-				return exitStatus(1)
+				return cli.ExitStatus(1)
 			}
 			return err
 		},

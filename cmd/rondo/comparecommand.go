@@ -6,10 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/migrate/compare"
 )
 
-func newCompareServers(p process) *cobra.Command {
+func newCompareServers(p cli.Process) *cobra.Command {
 	var sourceFlags, targetFlags endpointFlags
 	var o compare.Options
 	var skip bool
@@ -39,21 +40,21 @@ The exit status is 0 if nothing differs, and 1 if something differs or after an 
 				return err
 			}
 			defer target.Close()
-			line := newProgressLine(p.err)
-			line.say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
-			o.Progress = func(done, total int64) { line.show("comparing", percent(done, total)) }
+			line := cli.NewProgressLine(p.Err)
+			line.Say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
+			o.Progress = func(done, total int64) { line.Show("comparing", cli.Percent(done, total)) }
 			if skip {
 				o.Skip = printSkipped(line)
 			}
 			report, err := compare.Run(ctx, source, target, o)
-			line.end()
+			line.End()
 			if err != nil {
 				return fmt.Errorf("the comparison stopped after %d keys: %w", report.Keys, err)
 			}
-			if err := report.Write(p.out); err != nil || !report.Differs() {
+			if err := report.Write(p.Out); err != nil || !report.Differs() {
 				return err
 			}
-			return exitStatus(1)
+			return cli.ExitStatus(1)
 		},
 	}
 	sourceFlags.bind(cmd, "", "source")

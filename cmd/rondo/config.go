@@ -6,29 +6,30 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/cmd/rondo/help"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/node"
 )
 
-func newConfig(p process) *cobra.Command {
+func newConfig(p cli.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Check, print, import and document settings",
-		Args:  knownCommand,
-		RunE:  helpAndFail,
+		Args:  help.KnownCommand,
+		RunE:  help.PrintAndFail,
 	}
 	cmd.AddCommand(newConfigCheck(p), newConfigPrint(p), newConfigImport(), newConfigDocs())
 	return cmd
 }
 
-func newConfigCheck(p process) *cobra.Command {
+func newConfigCheck(p cli.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Check that a node would accept these settings",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := conf.Load(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.Env)
 			if err != nil {
 				return err
 			}
@@ -59,14 +60,14 @@ func newConfigCheck(p process) *cobra.Command {
 	return cmd
 }
 
-func newConfigPrint(p process) *cobra.Command {
+func newConfigPrint(p cli.Process) *cobra.Command {
 	var secrets bool
 	cmd := &cobra.Command{
 		Use:   "print",
 		Short: "Print every setting as YAML, with where its value comes from",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := conf.Load(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.Env)
 			if err != nil {
 				return err
 			}

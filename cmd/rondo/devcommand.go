@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/cmd/rondo/dev"
 	"github.com/rondokv/rondo/conf"
 )
@@ -14,8 +15,8 @@ const (
 	devPort     = 7001
 )
 
-func newDev(p process) *cobra.Command {
-	o := dev.Options{Nodes: 3, Replicas: conf.Default().Replicas, Port: devPort, In: p.in, Out: p.out, Err: p.err}
+func newDev(p cli.Process) *cobra.Command {
+	o := dev.Options{Nodes: 3, Replicas: conf.Default().Replicas, Port: devPort, In: p.In, Out: p.Out, Err: p.Err}
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a cluster on this machine, to try things",

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -40,7 +41,7 @@ func TestAllFlagsTakeTheSameDurations(t *testing.T) {
 			walk(sub)
 		}
 	}
-	walk(newRoot(process{out: io.Discard, err: io.Discard}))
+	walk(newRoot(cli.Process{Out: io.Discard, Err: io.Discard}))
 	for _, name := range []string{"timeout", "interval", "until-idle", "older-than", "at", "backup.keep", "backup.schedule"} {
 		if !checked[name] {
 			t.Errorf("--%s was not checked", name)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/migrate/endpoint"
 )
 
@@ -34,10 +35,10 @@ func (f *endpointFlags) bind(cmd *cobra.Command, prefix, role string) {
 }
 
 // parse returns the endpoint of a URL with the flags.
-func (f *endpointFlags) parse(p process, url string) (endpoint.Endpoint, error) {
+func (f *endpointFlags) parse(p cli.Process, url string) (endpoint.Endpoint, error) {
 	o := f.options
 	if o.Password == "" {
-		o.Password = p.variable(f.variable)
+		o.Password = p.Variable(f.variable)
 	}
 	e, err := endpoint.Parse(url, o)
 	if err != nil {
@@ -47,7 +48,7 @@ func (f *endpointFlags) parse(p process, url string) (endpoint.Endpoint, error) 
 }
 
 // open connects to the server at a URL. The caller closes it.
-func (f *endpointFlags) open(ctx context.Context, p process, url string) (*endpoint.Server, error) {
+func (f *endpointFlags) open(ctx context.Context, p cli.Process, url string) (*endpoint.Server, error) {
 	e, err := f.parse(p, url)
 	if err != nil {
 		return nil, err

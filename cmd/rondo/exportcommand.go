@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/export"
 	"github.com/rondokv/rondo/migrate/extract"
@@ -30,7 +31,7 @@ type exportFlags struct {
 	options export.Options
 }
 
-func newExport(p process) *cobra.Command {
+func newExport(p cli.Process) *cobra.Command {
 	f := exportFlags{backup: backupReader{p: p}}
 	cmd := &cobra.Command{
 		Use:   "export FILE",
@@ -104,7 +105,7 @@ func (f *exportFlags) check(flags *pflag.FlagSet) (err error) {
 	return err
 }
 
-func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
+func (f *exportFlags) run(cmd *cobra.Command, p cli.Process, path string) error {
 	var known bool
 	if f.options.Format.Target, known = rdb.ParseTarget(f.target); !known {
 		return fmt.Errorf("--for must be any, redis7, redis8, valkey9 or rondo, not %q", f.target)
@@ -113,9 +114,9 @@ func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 	if err != nil {
 		return err
 	}
-	began, progress := time.Now(), newProgressLine(p.err)
-	f.options.Progress = func(bytes int64) { progress.show("exporting", humanize.IBytes(uint64(bytes))) }
-	f.file.Path, f.file.Warn = path, func(text string) { progress.say("Warning: " + text + ".") }
+	began, progress := time.Now(), cli.NewProgressLine(p.Err)
+	f.options.Progress = func(bytes int64) { progress.Show("exporting", humanize.IBytes(uint64(bytes))) }
+	f.file.Path, f.file.Warn = path, func(text string) { progress.Say("Warning: " + text + ".") }
 	var s export.Summary
 	write := func(out io.Writer) (err error) {
 		if f.backup.chosen() {
@@ -126,21 +127,21 @@ func (f *exportFlags) run(cmd *cobra.Command, p process, path string) error {
 		return err
 	}
 	if f.options.Format.SkipFilters || f.options.Format.SkipDocuments {
-		write = export.WithNotices(write, progress.say)
+		write = export.WithNotices(write, progress.Say)
 	}
 	if path == "-" {
-		err = write(p.out)
+		err = write(p.Out)
 	} else {
 		err = f.file.Write(write)
 	}
-	progress.end()
+	progress.End()
 	if err != nil {
 		return err
 	}
-	return f.report(p.err, s, time.Since(began))
+	return f.report(p.Err, s, time.Since(began))
 }
 
-func (f *exportFlags) fromNode(ctx context.Context, p process, out io.Writer) (export.Summary, error) {
+func (f *exportFlags) fromNode(ctx context.Context, p cli.Process, out io.Writer) (export.Summary, error) {
 	from, err := f.login.parse(p, f.from)
 	if err != nil {
 		return export.Summary{}, err
@@ -148,7 +149,7 @@ func (f *exportFlags) fromNode(ctx context.Context, p process, out io.Writer) (e
 	return export.Run(ctx, from, out, f.options)
 }
 
-func (f *exportFlags) fromBackup(cmd *cobra.Command, out io.Writer, progress *progressLine) (s export.Summary, err error) {
+func (f *exportFlags) fromBackup(cmd *cobra.Command, out io.Writer, progress *cli.ProgressLine) (s export.Summary, err error) {
 	if cmd.Flags().Changed("from") {
 		f.backup.location = f.from
 	}

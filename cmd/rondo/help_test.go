@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -21,7 +22,7 @@ func eachCommand(cmd *cobra.Command, visit func(cmd *cobra.Command, words []stri
 }
 
 func TestHelpFitsATerminal(t *testing.T) {
-	eachCommand(newRoot(process{}), func(cmd *cobra.Command, words []string) {
+	eachCommand(newRoot(cli.Process{}), func(cmd *cobra.Command, words []string) {
 		code, out, _ := command(t, nil, append(words, "--help")...)
 		if code != 0 || !strings.Contains(out, "Usage:\n  "+cmd.CommandPath()) {
 			t.Errorf("%s: exit status %d:\n%s", words, code, out)
@@ -46,7 +47,7 @@ func TestServerHelpGroupsEverySetting(t *testing.T) {
 }
 
 func TestEveryCommandIsSuggested(t *testing.T) {
-	eachCommand(newRoot(process{}), func(cmd *cobra.Command, words []string) {
+	eachCommand(newRoot(cli.Process{}), func(cmd *cobra.Command, words []string) {
 		if len(words) == 0 {
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/migrate"
 	"github.com/rondokv/rondo/migrate/endpoint"
@@ -39,15 +40,15 @@ The exit status is 0 if the copy is complete and no key differs.`
 
 // importCommand holds the flags of rondo import.
 type importCommand struct {
-	p              process
+	p              cli.Process
 	source, target endpointFlags
 	to             string
 	live           migrate.Options
 	truncated      bool
-	progress       *progressLine
+	progress       *cli.ProgressLine
 }
 
-func newImport(p process) *cobra.Command {
+func newImport(p cli.Process) *cobra.Command {
 	c := &importCommand{p: p}
 	cmd := &cobra.Command{
 		Use:   "import SOURCE",
@@ -108,8 +109,8 @@ func (c *importCommand) run(cmd *cobra.Command, source string) error {
 	if err := migrate.RequireRondo(target); err != nil && !c.live.ToRedis {
 		return err
 	}
-	c.progress = newProgressLine(c.p.err)
-	defer c.progress.end()
+	c.progress = cli.NewProgressLine(c.p.Err)
+	defer c.progress.End()
 	if live {
 		return c.fromServer(cmd.Context(), source, target)
 	}
@@ -120,7 +121,7 @@ func (c *importCommand) run(cmd *cobra.Command, source string) error {
 // adviseSingle prints a note if the target's URL may not suit the applications of a single Redis.
 func (c *importCommand) adviseSingle(target *endpoint.Server) {
 	if target.Info["cluster_enabled"] == "1" {
-		c.progress.say("Do your applications expect a single Redis? " + redisconf.SingleAdvice + " See " + redisconf.SinglePage + ".")
+		c.progress.Say("Do your applications expect a single Redis? " + redisconf.SingleAdvice + " See " + redisconf.SinglePage + ".")
 	}
 }
 
@@ -140,7 +141,7 @@ func (c *importCommand) fromServer(ctx context.Context, url string, target *endp
 		return err
 	}
 	defer source.Close()
-	c.progress.say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
+	c.progress.Say(fmt.Sprintf("Source: %s\nTarget: %s", source, target))
 	if !source.Cluster && source.Product != "Rondo" {
 		c.adviseSingle(target)
 	}
@@ -149,26 +150,26 @@ func (c *importCommand) fromServer(ctx context.Context, url string, target *endp
 	if o.StateDir == "" {
 		o.StateDir = defaultStateDir(source.Endpoint.Addr, target.Endpoint.Addr, o.ToRedis)
 	}
-	o.Finish, o.Notice = ctx.Done(), c.progress.say // the first signal ends the import in order
-	o.Progress = func(p migrate.Progress) { c.progress.show(p.Phase.String(), importFigures(p)) }
+	o.Finish, o.Notice = ctx.Done(), c.progress.Say // the first signal ends the import in order
+	o.Progress = func(p migrate.Progress) { c.progress.Show(p.Phase.String(), importFigures(p)) }
 	report, err := migrate.Run(context.WithoutCancel(ctx), source, target, o)
-	c.progress.end()
+	c.progress.End()
 	if report != nil {
-		err = errors.Join(err, report.Write(c.p.out))
+		err = errors.Join(err, report.Write(c.p.Out))
 	}
 	if err != nil {
 		return err
 	}
 	if report == nil {
-		c.progress.say("The keys were not compared. rondo compare can do that until the applications switch.")
+		c.progress.Say("The keys were not compared. rondo compare can do that until the applications switch.")
 	}
-	_, err = fmt.Fprintf(c.p.out, "The import is complete. Delete %s when the applications use %s.\n", o.StateDir, target.Product)
+	_, err = fmt.Fprintf(c.p.Out, "The import is complete. Delete %s when the applications use %s.\n", o.StateDir, target.Product)
 	return err
 }
 
 // printSkipped lists the skipped keys of a command that has no state directory.
-func printSkipped(line *progressLine) func(selection.Unsupported) {
-	return func(key selection.Unsupported) { line.say("Skipped: " + key.String()) }
+func printSkipped(line *cli.ProgressLine) func(selection.Unsupported) {
+	return func(key selection.Unsupported) { line.Say("Skipped: " + key.String()) }
 }
 
 func importFigures(p migrate.Progress) string {
@@ -179,7 +180,7 @@ func importFigures(p migrate.Progress) string {
 	case migrate.Receiving:
 		text = humanize.IBytes(uint64(p.Done))
 	case migrate.Loading:
-		text = fmt.Sprintf("%s, %d keys", percent(p.Done, p.Total), p.Keys)
+		text = fmt.Sprintf("%s, %d keys", cli.Percent(p.Done, p.Total), p.Keys)
 	case migrate.Following:
 		text = fmt.Sprintf("%d changes applied, lag %v", p.Changes, p.Lag.Truncate(time.Second))
 		if p.Lag >= time.Second {
@@ -189,7 +190,7 @@ func importFigures(p migrate.Progress) string {
 			text += fmt.Sprintf(", %d keys to copy again", p.Stale)
 		}
 	default:
-		text = percent(p.Done, p.Total)
+		text = cli.Percent(p.Done, p.Total)
 	}
 	if errors.Is(p.Trouble, endpoint.ErrCutOff) {
 		return fmt.Sprintf("SOURCE CUT OFF (%v); %s", p.Trouble, text)
@@ -204,9 +205,9 @@ func (c *importCommand) fromFiles(ctx context.Context, path string, target *endp
 	if _, err := os.Stat(path); path != "-" && errors.Is(err, fs.ErrNotExist) {
 		return errors.New("the source is neither a file that exists, nor a URL such as redis://host:6379")
 	}
-	c.progress.say("Target: " + target.String())
+	c.progress.Say("Target: " + target.String())
 	o := migrate.FileOptions{
-		Options: replay.Options{Stdin: c.p.in, AllowTruncated: c.truncated, Note: c.progress.say, Selection: c.live.Selection},
+		Options: replay.Options{Stdin: c.p.In, AllowTruncated: c.truncated, Note: c.progress.Say, Selection: c.live.Selection},
 		Flush:   c.live.Flush, Merge: c.live.Merge, AllowEviction: c.live.AllowEviction,
 	}
 	if c.live.SkipUnsupported {
@@ -215,15 +216,15 @@ func (c *importCommand) fromFiles(ctx context.Context, path string, target *endp
 	o.Progress = func(p replay.Progress) {
 		read := humanize.IBytes(uint64(p.Bytes))
 		if p.Total >= 0 {
-			read = percent(p.Bytes, p.Total)
+			read = cli.Percent(p.Bytes, p.Total)
 		}
-		c.progress.show(string(p.Stage), fmt.Sprintf("%s, %d keys, %d commands", read, p.Keys, p.Commands))
+		c.progress.Show(string(p.Stage), fmt.Sprintf("%s, %d keys, %d commands", read, p.Keys, p.Commands))
 	}
 	done, err := migrate.Files(ctx, path, target, o)
-	if c.progress.end(); err != nil {
+	if c.progress.End(); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(c.p.out, "The import is complete. Keys: %d, function libraries: %d, commands: %d. Keys that had expired: %d.\n",
+	_, err = fmt.Fprintf(c.p.Out, "The import is complete. Keys: %d, function libraries: %d, commands: %d. Keys that had expired: %d.\n",
 		done.Loaded.Keys, done.Loaded.Libraries, done.Commands, done.Loaded.Expired+done.ExpiredKeys)
 	return err
 }

@@ -23,14 +23,18 @@ package main
 import (
 	"context"
 	"os"
+
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 )
 
 func main() {
-	ctx, stop := stopOnSignal(context.Background())
-	code := run(ctx, os.Args[1:], process{env: os.Environ(), in: os.Stdin, out: os.Stdout, err: os.Stderr, nodeFile: packageFile})
+	ctx, stop := cli.StopOnSignal(context.Background())
+	code := run(ctx, os.Args[1:], cli.Process{Env: os.Environ(), In: os.Stdin, Out: os.Stdout, Err: os.Stderr, NodeFile: cli.PackageFile})
 	stop()
 	os.Exit(code)
 }
 
 // run executes one command line and returns the exit status.
-func run(ctx context.Context, args []string, p process) int { return p.execute(ctx, newRoot(p), args) }
+func run(ctx context.Context, args []string, p cli.Process) int {
+	return p.Execute(ctx, newRoot(p), args)
+}

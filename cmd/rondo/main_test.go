@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 )
 
 // actAsRondo makes the test binary act as the program: see start in process_test.go.
@@ -26,7 +28,7 @@ func TestMain(m *testing.M) {
 func command(t *testing.T, env []string, args ...string) (code int, out, errs string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	code = run(t.Context(), args, process{env: env, out: &stdout, err: &stderr})
+	code = run(t.Context(), args, cli.Process{Env: env, Out: &stdout, Err: &stderr})
 	return code, stdout.String(), stderr.String()
 }
 

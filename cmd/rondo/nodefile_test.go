@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 )
 
 func answering(t *testing.T, status int, body string) string {
@@ -44,7 +46,7 @@ func TestFlagsAndVariablesWinOverTheNodeFile(t *testing.T) {
 		{"RONDO_BACKUP_TO=", "backup list", "name the repository"},
 	} {
 		var out bytes.Buffer
-		run(t.Context(), strings.Fields(c.args), process{env: strings.Fields(c.env), out: &out, err: &out, nodeFile: file})
+		run(t.Context(), strings.Fields(c.args), cli.Process{Env: strings.Fields(c.env), Out: &out, Err: &out, NodeFile: file})
 		if !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s %s: %s; want %q", c.env, c.args, &out, c.want)
 		}
@@ -55,7 +57,7 @@ func TestAnEmptyValueNamesAnotherNode(t *testing.T) {
 	cmd := &cobra.Command{}
 	cmd.Flags().String("addr", "", "")
 	for env, want := range map[string]bool{"RONDO_ADDR=": true, "RONDO_CONFIG=staging.yml": true, "RONDO_ADDRESS=a": false} {
-		if got := (process{env: []string{env}}).givesAny(cmd, "addr", "config"); got != want {
+		if got := (cli.Process{Env: []string{env}}).GivesAny(cmd, "addr", "config"); got != want {
 			t.Errorf("%s counts: %t", env, got)
 		}
 	}
@@ -63,11 +65,11 @@ func TestAnEmptyValueNamesAnotherNode(t *testing.T) {
 
 func TestBackupListAsksForSudo(t *testing.T) {
 	var out bytes.Buffer
-	p := process{out: &out, err: &out, nodeFile: fileOf(t, "rondo.yml", "")}
-	if err := os.Chmod(p.nodeFile, 0); err != nil {
+	p := cli.Process{Out: &out, Err: &out, NodeFile: fileOf(t, "rondo.yml", "")}
+	if err := os.Chmod(p.NodeFile, 0); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.ReadFile(p.nodeFile); err == nil {
+	if _, err := os.ReadFile(p.NodeFile); err == nil {
 		t.Skip("this user can read every file")
 	}
 	if code := run(t.Context(), []string{"backup", "list"}, p); code != 1 || strings.Count(out.String(), "with sudo") != 1 {

@@ -6,13 +6,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cluster/member"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/node"
 )
 
 // newNodeID makes the command that shows the id of a data directory, also before the node first runs.
-func newNodeID(p process) *cobra.Command {
+func newNodeID(p cli.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "id",
 		Short: "Print the node id of --dir, making the directory if it is new",
@@ -21,12 +22,12 @@ rondo://node/<id>; those of rondo cert need no id. A directory that does not exi
 made, so give the settings that the node will run with. The node must not be running.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := conf.Load(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.Env)
 			if err != nil {
 				return err
 			}
 			o := engine.Options{Secret: node.InitialSecret(l.Config)}
-			if o.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.env, nil); err != nil {
+			if o.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.Env, nil); err != nil {
 				return err
 			}
 			s, err := engine.Open(l.Dir, o)

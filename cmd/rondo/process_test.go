@@ -19,6 +19,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 )
 
 // patience bounds every wait for a process. It is reached only if the test fails.
@@ -201,8 +203,8 @@ func TestStopInFlight(t *testing.T) {
 			awaitRefusal(t, c.clients)
 			if second {
 				c.signal(t, syscall.SIGTERM)
-				if code := c.wait(t); code != exitInterrupted {
-					t.Errorf("exit status %d; want %d:\n%s", code, exitInterrupted, c.stderr)
+				if code := c.wait(t); code != cli.ExitInterrupted {
+					t.Errorf("exit status %d; want %d:\n%s", code, cli.ExitInterrupted, c.stderr)
 				}
 				return
 			}
@@ -343,7 +345,7 @@ func TestJSONLog(t *testing.T) {
 	defer cancel()
 	var stdout bytes.Buffer
 	stderr := &writer{until: `"ready"`, then: cancel}
-	if code := run(ctx, []string{"server", "--dir", dir, "--listen", "127.0.0.1:0", "--log.format", "json"}, process{out: &stdout, err: stderr}); code != 0 {
+	if code := run(ctx, []string{"server", "--dir", dir, "--listen", "127.0.0.1:0", "--log.format", "json"}, cli.Process{Out: &stdout, Err: stderr}); code != 0 {
 		t.Fatalf("exit status %d:\n%s", code, stderr.text.String())
 	}
 	if stdout.Len() > 0 {

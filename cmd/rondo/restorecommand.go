@@ -16,13 +16,14 @@ import (
 	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/node"
 )
 
 // newRestore makes the command that makes a data directory of a backup.
-func newRestore(p process) *cobra.Command {
+func newRestore(p cli.Process) *cobra.Command {
 	var to founding.Restore
 	var part backupPart
 	rename, check := false, false
@@ -47,7 +48,7 @@ from a repository with one command, use rondo admin restore.`,
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is whole\n", args[0])
 				return err
 			}
-			l, err := conf.Load(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.Env)
 			if err != nil {
 				return err
 			}
@@ -56,12 +57,12 @@ from a repository with one command, use rondo admin restore.`,
 			}
 			r := node.Restoring(l.Config)
 			r.To, r.Progress = to, everyTenth(cmd.OutOrStdout())
-			if r.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.env, nil); err != nil {
+			if r.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.Env, nil); err != nil {
 				return err
 			}
 			switch {
 			case part.location != "":
-				part.name, part.storage = args[0], repository.OptionsOf(l.Config, p.env)
+				part.name, part.storage = args[0], repository.OptionsOf(l.Config, p.Env)
 				return part.restore(cmd, l.Config, r)
 			case repository.IsS3(args[0]) || repository.Exists(args[0]):
 				return fmt.Errorf("%s is a repository: write rondo restore latest --from %[1]s, or the name of a backup in place of latest", args[0])
@@ -207,5 +208,5 @@ func restoredText(dir string, r *backup.Restored) string {
 		}
 	}
 	b.WriteString("If its certificate in peer-tls names a node id, it needs a certificate for the new id.\n")
-	return b.String() + restoreWarnings(r.Warnings)
+	return b.String() + cli.RestoreWarnings(r.Warnings)
 }

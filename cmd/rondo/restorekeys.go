@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/migrate"
 	"github.com/rondokv/rondo/migrate/bulkload"
 	"github.com/rondokv/rondo/migrate/endpoint"
@@ -30,7 +31,7 @@ type keyRestore struct {
 // namedKeys is how many skipped keys a restore names.
 const namedKeys = 20
 
-func newRestoreKeys(p process) *cobra.Command {
+func newRestoreKeys(p cli.Process) *cobra.Command {
 	r := &keyRestore{backupReader: backupReader{p: p}, kept: make(chan string, namedKeys)}
 	cmd := &cobra.Command{
 		Use:   "restore-keys [BACKUP...]",
@@ -62,7 +63,7 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&r.location, "from", "", "the repository: a directory, or s3://bucket/prefix (default: backup.to)")
-	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster (default: the node of "+packageFile+")")
+	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster (default: the node of "+cli.PackageFile+")")
 	flags.BoolVar(&r.all, "all", false, "select all keys of all databases")
 	flags.BoolVar(&r.replace, "replace", false, "overwrite the keys that exist with their values in the backup")
 	flags.BoolVar(&r.allowEviction, "allow-eviction", false, "succeed although the cluster evicts keys because of maxmemory")
@@ -73,16 +74,16 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 
 // chooseOwnNode makes this machine's node the target. Another file, repository or local backup may belong to another cluster, so it needs --to.
 func (r *keyRestore) chooseOwnNode(cmd *cobra.Command) error {
-	l, err := r.p.nodeSettings(nil)
+	l, err := r.p.NodeSettings(nil)
 	if err != nil {
 		return err
 	}
-	if l.File == "" || r.isLocal() || r.p.givesAny(cmd, "to") || r.p.namesAnotherCluster(cmd) {
+	if l.File == "" || r.isLocal() || r.p.GivesAny(cmd, "to") || r.p.NamesAnotherCluster(cmd) {
 		return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
 	}
 	login := &r.login.options
-	r.to, login.CA = clientURL(l.Config), cmp.Or(login.CA, authorityOf(l.Config))
-	login.Password = cmp.Or(login.Password, r.p.variable(r.login.variable), l.RequirePass)
+	r.to, login.CA = cli.ClientURL(l.Config), cmp.Or(login.CA, cli.AuthorityOf(l.Config))
+	login.Password = cmp.Or(login.Password, r.p.Variable(r.login.variable), l.RequirePass)
 	return nil
 }
 
@@ -95,7 +96,7 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	if target.Product != "Rondo" {
 		return fmt.Errorf("the target is %s, not Rondo: correct --to, or write an RDB file with rondo export --backup", target)
 	}
-	progress := newProgressLine(r.p.err)
+	progress := cli.NewProgressLine(r.p.Err)
 	var done bulkload.Counts
 	begun := false
 	err = r.read(cmd, progress, func(b *extract.Backup) (err error) {
@@ -103,7 +104,7 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 		done, err = r.load(cmd.Context(), b, target, progress)
 		return err
 	})
-	progress.end()
+	progress.End()
 	switch {
 	case !begun:
 		return fmt.Errorf("%w\nThe cluster is unchanged", err)
@@ -112,7 +113,7 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	case done.Keys+done.Kept == 0:
 		return r.noMatch()
 	}
-	_, err = fmt.Fprintf(r.p.out, "Keys restored: %d.\n%s", done.Keys, r.skippedText(done.Kept))
+	_, err = fmt.Fprintf(r.p.Out, "Keys restored: %d.\n%s", done.Keys, r.skippedText(done.Kept))
 	return err
 }
 
@@ -131,14 +132,14 @@ func (r *keyRestore) skippedText(skipped int64) string {
 	return strings.Join(lines, "\n") + "\nTo overwrite a key, select it with --prefix, and add --replace. That undoes the later writes to all selected keys.\n"
 }
 
-func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *progressLine) (bulkload.Counts, error) {
+func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *cli.ProgressLine) (bulkload.Counts, error) {
 	write := func(ctx context.Context, out io.Writer) error {
 		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRondo})
 		return err
 	}
 	return migrate.Keys(ctx, write, target, migrate.KeyOptions{
-		Options:       bulkload.Options{KeepExisting: !r.replace, KeptSample: r.kept, Notice: progress.say, TempDir: r.options.TempDir},
+		Options:       bulkload.Options{KeepExisting: !r.replace, KeptSample: r.kept, Notice: progress.Say, TempDir: r.options.TempDir},
 		AllowEviction: r.allowEviction,
-		Progress:      func(c bulkload.Counts) { progress.show("restoring", fmt.Sprintf("%d keys", c.Keys+c.Kept)) },
+		Progress:      func(c bulkload.Counts) { progress.Show("restoring", fmt.Sprintf("%d keys", c.Keys+c.Kept)) },
 	})
 }

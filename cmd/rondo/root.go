@@ -7,29 +7,31 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/admin"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/cmd/rondo/help"
 	source "github.com/rondokv/rondo/internal/version"
 	"github.com/rondokv/rondo/server"
 )
 
-func newRoot(p process) *cobra.Command {
+func newRoot(p cli.Process) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "rondo",
 		Short: "A leaderless, replicated key-value store that speaks the Redis protocol",
 		Example: `  rondo server                        # one node on 127.0.0.1:6379
   rondo dev                           # three nodes on this machine
   rondo status --addr 127.0.0.1:7001  # the health of that cluster`,
-		Args: knownCommand,
-		RunE: helpAndFail,
+		Args: help.KnownCommand,
+		RunE: help.PrintAndFail,
 	}
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), newAdmin(p, newNodeID(p)), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
-	root.AddCommand(newStatus(p), newMan())
+	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), admin.New(p, newNodeID(p)), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newBench(), newVersion())
+	root.AddCommand(admin.NewStatus(p), newMan())
 	help.GroupCommands(root, "Run", "server", "dev", "config", "cert")
 	help.GroupCommands(root, "Operate", "status", "admin", "backup", "restore", "tier")
 	help.GroupCommands(root, "Move from and to Redis", "check", "import", "compare", "export")
-	install(root)
+	help.Install(root)
 	return root
 }
 

@@ -11,12 +11,13 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
 	_ "github.com/rondokv/rondo/cmd/rondo/malloc" // tunes C's allocator
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/node"
 )
 
-func newServer(p process) *cobra.Command {
+func newServer(p cli.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "server",
 		Short: "Run a node",
@@ -32,15 +33,15 @@ in the file that --config names; docs/configuration.md lists them.`,
 		Args:       cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			outliveReaders()
-			l, err := conf.Load(cmd.Flags(), "", p.env)
+			l, err := conf.Load(cmd.Flags(), "", p.Env)
 			if err != nil {
 				return err
 			}
-			stdout, stderr := queued(p.out, l.Config), queued(p.err, l.Config)
+			stdout, stderr := queued(p.Out, l.Config), queued(p.Err, l.Config)
 			defer stderr.Close()
 			defer stdout.Close()
-			if err := serve(cmd.Context(), l, process{env: p.env, out: stdout, err: stderr}); err != nil {
-				return exitStatus(printError(stderr, "rondo", err)) // through the queue, or a blocked reader would keep the process alive
+			if err := serve(cmd.Context(), l, cli.Process{Env: p.Env, Out: stdout, Err: stderr}); err != nil {
+				return cli.ExitStatus(cli.PrintError(stderr, "rondo", err)) // through the queue, or a blocked reader would keep the process alive
 			}
 			return nil
 		},
@@ -50,12 +51,12 @@ in the file that --config names; docs/configuration.md lists them.`,
 }
 
 // serve runs a node until ctx ends, the node fails or a client shuts it down.
-func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
+func serve(ctx context.Context, l conf.Loaded, p cli.Process) (err error) {
 	cfg, err := l.Resolve(conf.Probe(l.Dir))
 	if err != nil {
 		return err
 	}
-	log, err := openLog(cfg, p.err)
+	log, err := openLog(cfg, p.Err)
 	if err != nil {
 		return err
 	}
@@ -70,13 +71,13 @@ func serve(ctx context.Context, l conf.Loaded, p process) (err error) {
 		log.Warn("a variable is no setting and is ignored", "variable", v.Variable, "meant", cmp.Or(v.Meant, "unknown"))
 	}
 
-	cfg, lender := node.LimitMemory(l, cfg, p.env, log.Logger)
+	cfg, lender := node.LimitMemory(l, cfg, p.Env, log.Logger)
 	cfg = node.LimitClients(cfg, log.Logger)
-	defer node.GovernCores(cfg, p.env)()
-	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.out, Version: version(), Source: l.Source, Lender: lender, AskedClients: l.MaxClients}
+	defer node.GovernCores(cfg, p.Env)()
+	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.Out, Version: version(), Source: l.Source, Lender: lender, AskedClients: l.MaxClients}
 	return node.Run(ctx, cfg, o, func(n *node.Node) {
 		if cfg.LogFormat == conf.LogText {
-			_, _ = fmt.Fprint(p.out, welcome(n.Info())) // a closed stdout is no reason not to serve
+			_, _ = fmt.Fprint(p.Out, welcome(n.Info())) // a closed stdout is no reason not to serve
 		}
 	})
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/cmd/rondo/cli"
+	"github.com/rondokv/rondo/cmd/rondo/help"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine/tier"
 	"github.com/rondokv/rondo/node/location"
@@ -17,7 +19,7 @@ import (
 )
 
 // newTierStores makes the commands that work on the location of a storage tier without a node.
-func newTierStores(p process) *cobra.Command {
+func newTierStores(p cli.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "tier",
 		Short: "List and erase the objects of discarded nodes in a storage tier",
@@ -26,8 +28,8 @@ The location has one store for each data directory. For running nodes, use rondo
 
 The S3 endpoint and credentials come from the tier.* settings, and default to those of rondo backup.
 As there, the settings can come from /etc/rondo/rondo.yml.`,
-		Args: knownCommand,
-		RunE: helpAndFail,
+		Args: help.KnownCommand,
+		RunE: help.PrintAndFail,
 	}
 	cmd.AddCommand(newStoreList(p), newStoreErase(p))
 	return cmd
@@ -64,14 +66,14 @@ func storesTable(stores ...tierStore) string {
 		} else if !s.Renewed.IsZero() {
 			used = s.Renewed.UTC().Format("2006-01-02 15:04 MST")
 		}
-		table += fmt.Sprintf("%s\t%s\t%d\t%s\t%s\n", s.Store, orDash(s.Node), s.Objects, humanize.IBytes(uint64(s.Bytes)), used)
+		table += fmt.Sprintf("%s\t%s\t%d\t%s\t%s\n", s.Store, cli.OrDash(s.Node), s.Objects, humanize.IBytes(uint64(s.Bytes)), used)
 	}
-	return aligned(table)
+	return cli.Aligned(table)
 }
 
 // tierOwners reads the location in the first argument, or else that in tier.location.
-func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Location, []tier.Owner, error) {
-	settings, err := p.locationSettings(cmd, len(args) > 0)
+func tierOwners(p cli.Process, cmd *cobra.Command, args []string) (*location.Location, []tier.Owner, error) {
+	settings, err := p.LocationSettings(cmd, len(args) > 0)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -83,7 +85,7 @@ func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Locatio
 	if !ok {
 		return nil, nil, fmt.Errorf("name the location: %s. Or give a --config that sets tier.location", conf.ExpectLocation)
 	}
-	l, err := location.Open(cmd.Context(), name, location.Options{S3: objectstore.TierOptionsOf(settings.Config, p.env)})
+	l, err := location.Open(cmd.Context(), name, location.Options{S3: objectstore.TierOptionsOf(settings.Config, p.Env)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -94,7 +96,7 @@ func tierOwners(p process, cmd *cobra.Command, args []string) (*location.Locatio
 	return l, owners, err
 }
 
-func newStoreList(p process) *cobra.Command {
+func newStoreList(p cli.Process) *cobra.Command {
 	o := &repositoryFlags{p: p, ofTier: true}
 	return o.bind(&cobra.Command{
 		Use:     "list [location]",
@@ -117,7 +119,7 @@ func newStoreList(p process) *cobra.Command {
 	})
 }
 
-func newStoreErase(p process) *cobra.Command {
+func newStoreErase(p cli.Process) *cobra.Command {
 	o := &repositoryFlags{p: p, ofTier: true}
 	var store string
 	var confirmed bool
@@ -141,7 +143,7 @@ of a node that will never run again. A store that was used in the last three min
 			case err != nil:
 				return err
 			case s.InUse:
-				return fmt.Errorf("the store is in use by node %s: stop the node, and wait %.0f minutes", orDash(s.Node), tier.IdleAfter.Minutes())
+				return fmt.Errorf("the store is in use by node %s: stop the node, and wait %.0f minutes", cli.OrDash(s.Node), tier.IdleAfter.Minutes())
 			case !confirmed:
 				return errors.Join(o.print(s, storesTable(s)), errors.New("nothing was deleted: if this node will never run again, add --yes"))
 			}

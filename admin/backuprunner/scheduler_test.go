@@ -1,0 +1,30 @@
+package backuprunner
+
+import (
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/admin/adminapi"
+)
+
+func TestMajorityConfirmsKeepBeforeAPrune(t *testing.T) {
+	type lines = []adminapi.NodeBackup
+	same, starting := adminapi.NodeBackup{KeepMs: 60_000}, adminapi.NodeBackup{Starting: true}
+	for name, c := range map[string]struct {
+		answers lines
+		down    int
+		want    string
+	}{
+		"standalone":             {lines{same}, 0, ""},
+		"a node is down":         {lines{same, same}, 1, ""},
+		"a node is starting":     {lines{same, same, starting}, 0, ""},
+		"the leader is cut off":  {lines{same}, 2, "most nodes are up"},
+		"an even split":          {lines{same, same, starting}, 1, "most nodes are up"},
+		"the setting is off now": {lines{same, same, {}}, 0, "all nodes have the same backup.keep"},
+		"the setting was raised": {lines{same, {KeepMs: 120_000}}, 1, "all nodes have the same backup.keep"},
+	} {
+		if got := keepObstacle(&adminapi.BackupStatus{Nodes: c.answers, Missing: make(lines, c.down)}, time.Minute); got != c.want {
+			t.Errorf("%s: %q; want %q", name, got, c.want)
+		}
+	}
+}

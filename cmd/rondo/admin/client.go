@@ -1,0 +1,209 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
+	"github.com/rondokv/rondo/cmd/rondo/help"
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/stdx"
+)
+
+// adminFlags holds the flags of an admin command.
+type adminFlags struct {
+	addr     string
+	node     adminapi.Client // see bindNode
+	usual    string          // the default address, while node comes from the node's file instead; see yieldToDefault
+	password string
+	asJSON   bool
+	loss     bool
+	watch    bool
+	p        cli.Process
+	lastLine string // see printProgress
+	printed  bool   // print has written something
+}
+
+// bind adds the flags of a command that changes something. With --json, such a command prints JSON also when it fails.
+// REQUIRES: cmd.RunE is set.
+func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
+	o.bindNode(cmd)
+	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
+	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node or password of --user, needed from another machine (or RONDO_REQUIREPASS)")
+	if loss {
+		cmd.Flags().BoolVar(&o.loss, "accept-data-loss", false, "continue with the remaining replicas when a majority of a partition's replicas is dead")
+	}
+	if watch {
+		cmd.Flags().BoolVar(&o.watch, "watch", false, "show progress until the work is done")
+	}
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		if err != nil && o.asJSON && !o.printed {
+			body, _ := json.MarshalIndent(adminapi.Failure{Code: adminapi.CodeOf(err), Text: err.Error()}, "", "  ") // strings always have a JSON form
+			_ = o.print(append(body, '\n'), "")                                                                      // the command's own error matters more
+		}
+		return err
+	}
+	return cmd
+}
+
+// client returns a client for the node that the flags name.
+func (o *adminFlags) client() adminapi.Client {
+	c := o.node
+	c.Addr, c.Password = o.addr, cmp.Or(o.password, o.p.Variable("RONDO_REQUIREPASS"), c.Password)
+	if o.password != "" {
+		c.Fallback = nil
+	}
+	return c
+}
+
+// decode parses the result of Client.Get or Client.Post. It returns the body as well, for --json.
+func decode[T any](body []byte, err error) (*T, []byte, error) {
+	if err != nil {
+		return nil, nil, err
+	}
+	reply := new(T)
+	if err := json.Unmarshal(body, reply); err != nil {
+		return nil, nil, fmt.Errorf("read the answer: %w", err)
+	}
+	return reply, body, nil
+}
+
+// print prints a node's reply with --json, and otherwise a text about it.
+func (o *adminFlags) print(body []byte, text string) error {
+	if o.asJSON {
+		text = string(body)
+	}
+	o.printed = o.printed || text != ""
+	_, err := io.WriteString(o.p.Out, text)
+	return err
+}
+
+// printProgress is print for a watch: it does not print the same line twice in a row.
+func (o *adminFlags) printProgress(body []byte, line string) error {
+	if line == o.lastLine {
+		return o.print(body, "")
+	}
+	o.lastLine = line
+	return o.print(body, line+"\n")
+}
+
+// watchEvery is how often a watched node is queried.
+const watchEvery = 500 * time.Millisecond
+
+// pause waits until the next query of a watch is due.
+func pause(ctx context.Context) error { return stdx.Sleep(ctx, watchEvery) }
+
+// bindNode adds the flags that say which node a command asks, as which user, and how it verifies that node. A flag wins over the file of --config,
+// and that file wins over the variables. Without any of them, see localClient. It sets cmd.PreRunE.
+func (o *adminFlags) bindNode(cmd *cobra.Command) {
+	var caFile, file, user string
+	f := cmd.Flags()
+	f.StringVar(&o.addr, "addr", adminapi.DefaultAddr, "any member: its client address or admin address, a host, or a redis:// or https:// URL (or "+conf.AddrEnv+")")
+	f.StringVar(&caFile, "cacert", "", "PEM file of the authority that signed the node's certificate; turns TLS on (or "+conf.CACertEnv+")")
+	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the password from (default: "+cli.PackageFile+", if no other node is named or answers)")
+	f.StringVar(&user, "user", "", "ACL user to log in as, in place of the default user")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		c := adminapi.Client{Addr: o.p.Variable(conf.AddrEnv), Trust: adminapi.Trust{CAFile: o.p.Variable(conf.CACertEnv)}}
+		if file != "" {
+			l, err := conf.Load(nil, file, o.p.Env)
+			if err == nil {
+				c, err = clientOfNode(l.Config, c.Trust.CAFile)
+			}
+			if err != nil {
+				return fmt.Errorf("--config: %w", err)
+			}
+		}
+		if !o.p.GivesAny(cmd, "addr", "config", "cacert") {
+			var ofFile bool
+			if c, ofFile = localClient(cmd.Context(), o.p, o.addr); ofFile {
+				o.usual = o.addr
+			}
+			if user != "" {
+				c.Fallback = nil
+			}
+		}
+		if f.Changed("addr") || c.Addr == "" {
+			c.Addr = o.addr
+		}
+		c.User = user
+		c = withURLLogin(c)
+		o.addr = c.Addr
+		c.Trust.CAFile = cmp.Or(caFile, c.Trust.CAFile)
+		for _, name := range []string{"config", "addr", "cacert", "user"} {
+			if f.Changed(name) {
+				c.Flags += " --" + name + " " + help.ShellWord(f.Lookup(name).Value.String())
+			}
+		}
+		o.node = c.Remembering()
+		return nil
+	}
+}
+
+// withURLLogin moves the user and the password out of a client's URL, so that no message shows them.
+// An ACL user in the URL is only the fallback: scripts pass their application's URL, whose user may lack the rights that they have without it.
+func withURLLogin(c adminapi.Client) adminapi.Client {
+	scheme, rest, isURL := strings.Cut(c.Addr, "://")
+	at := strings.LastIndexByte(rest, '@')
+	if !isURL || at < 0 {
+		return c
+	}
+	c.Addr = scheme + "://" + rest[at+1:]
+	user, password, both := strings.Cut(rest[:at], ":")
+	if !both {
+		user, password = "", user // as redis-cli reads it
+	}
+	user, password = unescapeIfValid(user), unescapeIfValid(password)
+	switch {
+	case user == "" || user == cmp.Or(c.User, "default"):
+		c.Password = cmp.Or(password, c.Password)
+	case c.User == "":
+		c.Fallback = url.UserPassword(user, password)
+	}
+	return c
+}
+
+func unescapeIfValid(text string) string {
+	unescaped, err := url.PathUnescape(text)
+	if err != nil {
+		return text
+	}
+	return unescaped
+}
+
+// clientOfNode returns a client for the node with these settings. It trusts caFile if the node has TLS and no ca.crt.
+func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
+	cfg, err := cfg.Resolve(conf.Machine{})
+	if err != nil {
+		return adminapi.Client{}, err
+	}
+	host, port, err := net.SplitHostPort(cfg.Admin)
+	if err != nil || port == "0" {
+		return adminapi.Client{}, fmt.Errorf("%s has no fixed admin port: setting admin is %s", cfg.File, cfg.Admin)
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+		// Without its data directory, the node runs on another machine.
+		if _, err := os.Stat(cfg.Dir); err != nil && cfg.Advertise != "" {
+			host = cli.AdvertisedHost(cfg)
+		}
+	}
+	c := adminapi.Client{Addr: net.JoinHostPort(host, port), Password: cfg.RequirePass}
+	if cfg.TLSCert == "" {
+		return c, nil
+	}
+	c.Trust = adminapi.Trust{CAFile: cmp.Or(cli.AuthorityOf(cfg), caFile), CertFile: cfg.TLSCert}
+	return c, nil
+}
