@@ -4,5 +4,5 @@
 //	<!-- begin cluster -->
 //	<!-- end cluster -->
 //
-// Charts are SVG files in a directory that has the page's name. Measure runs the measurements of rondo bench report.
+// Charts are SVG files in a directory that has the page's name. Measure runs the measurements of rondo-bench report.
 package benchreport

@@ -64,6 +64,7 @@ func TestMistakes(t *testing.T) {
 		"admin status":                        `did you mean "rondo admin ring status"?`,
 		"admin bakup --to /mnt":               `did you mean "backup"?`,
 		"ring status --watch":                 `did you mean "rondo admin ring status"?`,
+		"bench compare --rounds 1":            "the program rondo-bench",
 		"scrbu":                               `did you mean "rondo admin scrub"?`,
 		"backup restore":                      `"rondo restore" or "rondo admin restore"`,
 		"server -p 7000":                      "Use --listen",

@@ -11,7 +11,6 @@
 //	rondo compare ...   compare the keys of two servers
 //	rondo export FILE   write all data to an RDB file
 //	rondo config ...    check, print, import and document settings
-//	rondo bench ...     put load on a server
 //	rondo version
 //
 // It parses the command line, handles signals and prints results. Other packages do the work.

@@ -61,7 +61,6 @@ func TestCommandLine(t *testing.T) {
 		{name: "argument", args: []string{"server", "now"}, code: 1, errs: []string{`"now"`}},
 		{name: "port too high", args: []string{"server", "--listen", "127.0.0.1:60000"}, code: 1, errs: []string{"setting admin", "72000"}},
 		{name: "server help", args: []string{"server", "--help"}, out: []string{"--durability always|everysec|no"}},
-		{name: "bench help", args: []string{"bench", "--help"}, out: []string{"--pipeline", "compare"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			code, out, errs := command(t, tc.env, tc.args...)

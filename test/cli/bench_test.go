@@ -13,8 +13,17 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/internal/machine"
+	"github.com/rondokv/rondo/test/harness"
 	"github.com/rondokv/rondo/test/testenv"
 )
+
+// runBench runs rondo-bench, which finds the rondo under test beside itself.
+func runBench(t *testing.T, args ...string) (code int, out, errs string) {
+	t.Helper()
+	program, err := harness.BuildBench(t.TempDir())
+	harness.Must(t, err)
+	return runProgram(t, program, nil, args...)
+}
 
 func compareArgs(t *testing.T, args ...string) (argv []string, report string) {
 	t.Helper()
@@ -23,7 +32,7 @@ func compareArgs(t *testing.T, args ...string) (argv []string, report string) {
 	}
 	report = filepath.Join(t.TempDir(), "report.json")
 	return append([]string{
-		"bench", "compare", "--against", rondo(), "--only", "get/1", "--rounds", "3", "--keys", "500", "--duration", "20ms",
+		"compare", "--against", rondo(), "--only", "get/1", "--rounds", "3", "--keys", "500", "--duration", "20ms",
 		"--rondo-arg=--cache.rows=1mb", "--rondo-arg=--cache.blocks=8mb", "--temp-dir", t.TempDir(), "--json", report,
 	}, args...), report
 }
@@ -42,7 +51,7 @@ func readReport(t *testing.T, path string) (r bench.CompareReport) {
 
 func TestCompareAgainstAnotherRondo(t *testing.T) {
 	args, path := compareArgs(t, "--redis", "")
-	code, out, errs := command(t, nil, args...)
+	code, out, errs := runBench(t, args...)
 	if code != 0 {
 		t.Fatalf("exit status %d: %s", code, errs)
 	}
@@ -61,7 +70,7 @@ func TestCompareAgainstAnotherRondo(t *testing.T) {
 func TestCompareAgainstAnotherRondoAndRedis(t *testing.T) {
 	testenv.Tool(t, "redis-server")
 	args, path := compareArgs(t)
-	code, out, errs := command(t, nil, args...)
+	code, out, errs := runBench(t, args...)
 	if code != 0 {
 		t.Fatalf("exit status %d: %s", code, errs)
 	}
@@ -80,7 +89,7 @@ func TestCompareAgainstAnotherRondoAndRedis(t *testing.T) {
 func TestCompareProfilesBothBuilds(t *testing.T) {
 	dir := t.TempDir()
 	args, _ := compareArgs(t, "--redis", "", "--profile", dir)
-	code, out, errs := command(t, nil, args...)
+	code, out, errs := runBench(t, args...)
 	if code != 0 {
 		t.Fatalf("exit status %d: %s", code, errs)
 	}
@@ -93,7 +102,7 @@ func TestCompareProfilesBothBuilds(t *testing.T) {
 
 func TestCompareAgainstNothing(t *testing.T) {
 	args, _ := compareArgs(t, "--redis", "", "--against", "/nowhere/rondo")
-	if code, _, errs := command(t, nil, args...); code != 1 || !strings.Contains(errs, "against: ") || !strings.Contains(errs, "/nowhere/rondo") {
+	if code, _, errs := runBench(t, args...); code != 1 || !strings.Contains(errs, "against: ") || !strings.Contains(errs, "/nowhere/rondo") {
 		t.Errorf("exit status %d: %s", code, errs)
 	}
 }
@@ -103,7 +112,7 @@ func TestBenchCluster(t *testing.T) {
 		t.Skip("measuring needs Linux")
 	}
 	path, temp := filepath.Join(t.TempDir(), "report.json"), t.TempDir()
-	code, out, errs := command(t, nil, "bench", "cluster", "--rounds", "2", "--duration", "30ms", "--warm-up", "0", "--keys", "1000",
+	code, out, errs := runBench(t, "cluster", "--rounds", "2", "--duration", "30ms", "--warm-up", "0", "--keys", "1000",
 		"--clients", "6", "--only", "set/16,one/get/1", "--json", path, "--temp-dir", temp)
 	if code != 0 {
 		t.Fatalf("exit status %d: %s", code, errs)
@@ -139,7 +148,7 @@ func TestBenchWorkloads(t *testing.T) {
 	}
 	measure := func(args ...string) []bench.WorkloadResult {
 		path := filepath.Join(t.TempDir(), "report.json")
-		code, _, errs := command(t, nil, append([]string{"bench", "cluster", "--rounds", "1", "--duration", "30ms", "--warm-up", "0",
+		code, _, errs := runBench(t, append([]string{"cluster", "--rounds", "1", "--duration", "30ms", "--warm-up", "0",
 			"--keys", "1000", "--clients", "3", "--json", path, "--temp-dir", t.TempDir()}, args...)...)
 		var r bench.WorkloadReport
 		text, err := os.ReadFile(path)
@@ -189,7 +198,7 @@ func TestBenchCacheCalibratesTheLimit(t *testing.T) {
 		t.Skip("comparing needs Linux")
 	}
 	path := filepath.Join(t.TempDir(), "report.json")
-	code, out, errs := command(t, nil, "bench", "cache", "--run", "policies", "--systems", "rondo", "--policies", "allkeys-lru",
+	code, out, errs := runBench(t, "cache", "--run", "policies", "--systems", "rondo", "--policies", "allkeys-lru",
 		"--held", "5000", "--keys", "25000", "--requests", "10000", "--duration", "1s", "--temp-dir", t.TempDir(), "--json", path)
 	if code != 0 || !strings.Contains(out, "| Rondo, standalone | allkeys-lru |") {
 		t.Fatalf("exit status %d: %s%s", code, out, errs)
@@ -209,7 +218,7 @@ func TestBenchCacheCalibratesTheLimit(t *testing.T) {
 }
 
 func TestBenchSteady(t *testing.T) {
-	code, out, errs := command(t, nil, "bench", "steady", "--run", "join", "--scale", "0.001", "--rates", "200", "--duration", "300ms",
+	code, out, errs := runBench(t, "steady", "--run", "join", "--scale", "0.001", "--rates", "200", "--duration", "300ms",
 		"--idle-limit", "1ms", "--temp-dir", t.TempDir())
 	if err := machine.CheckMemoryCgroup(); err != nil {
 		if code != 1 || !strings.Contains(errs, "needs Linux, root") {

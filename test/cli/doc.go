@@ -1,5 +1,5 @@
 // Package cli tests the commands of rondo against clusters of real processes: founding a cluster, rondo admin, backup and restore,
-// rondo dev and rondo bench. Its tests need the build tag blackbox:
+// rondo dev and rondo-bench. Its tests need the build tag blackbox:
 //
 //	go test -tags blackbox ./test/cli
 //

@@ -72,7 +72,7 @@ type server struct {
 	cpu  func() time.Duration
 }
 
-// TestCPUBesideRedis has the servers on one core and the client on another, as `rondo bench compare` does.
+// TestCPUBesideRedis has the servers on one core and the client on another, as `rondo-bench compare` does.
 func TestCPUBesideRedis(t *testing.T) {
 	if testing.Short() || runtime.NumCPU() < 2 {
 		t.Skip("a measurement on two cores: make redis-benchmark")

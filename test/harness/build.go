@@ -45,6 +45,20 @@ func Build(dir string, flags ...string) (string, error) {
 	return binary, nil
 }
 
+// BuildBench compiles cmd/rondo-bench into dir, beside a link to the rondo under test, and returns the path of the binary.
+func BuildBench(dir string) (string, error) {
+	binary := filepath.Join(dir, "rondo-bench")
+	out, err := exec.Command("go", "build", "-o", binary, "github.com/rondokv/rondo/cmd/rondo-bench").CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("go build cmd/rondo-bench: %w\n%s", err, out)
+	}
+	rondo, err := filepath.Abs(os.Getenv(binaryVariable))
+	if err != nil {
+		return "", err
+	}
+	return binary, os.Symlink(rondo, filepath.Join(dir, "rondo"))
+}
+
 func complain(err error) int {
 	fmt.Fprintln(os.Stderr, "FAIL:", err)
 	return 1

@@ -103,11 +103,13 @@ systemctl() {
 func TestClusterOnOneMachine(t *testing.T) {
 	t.Parallel()
 	commands, tries, output := setup(t, "On one machine")
+	bench, err := harness.BuildBench(t.TempDir())
+	harness.Must(t, err)
 	shell(t, commands+"{\n"+tries+`
 		ls -d rondo-cluster/nodes/*/data | wc -l
 		redis-cli -h 127.0.0.1 -p 7001 ping 2>&1 | grep -o 'TLS connections only'
 		redis-cli --tls --cacert rondo-cluster/ca.crt --user app -h 127.0.0.1 -p 7001 acl setuser x | grep -o NOPERM
-		rondo bench --addr 127.0.0.1:8001 --cacert rondo-cluster/ca.crt --user app --password $REDISCLI_AUTH --clients 1 --requests 10 >&2
+		'`+bench+`' --addr 127.0.0.1:8001 --cacert rondo-cluster/ca.crt --user app --password $REDISCLI_AUTH --clients 1 --requests 10 >&2
 	} >seen`, output+"3\nTLS connections only\nNOPERM\n")
 }
 

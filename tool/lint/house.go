@@ -5,7 +5,8 @@ func Rondo() Rules {
 	return Rules{
 		Module: "github.com/rondokv/rondo",
 		Layers: []string{
-			"tool", "test", "deploy", "cmd", "embedded", "bench", "node", "admin", "migrate", "backup", "objectstore", "conf", "server", "resp",
+			"tool", "test", "deploy", "cmd/rondo-bench", "bench", // above cmd, so that rondo links no benchmark
+			"cmd", "embedded", "node", "admin", "migrate", "backup", "objectstore", "conf", "server", "resp",
 			"cluster/member", "cluster", "cluster/operation", "cluster/maintain", "cluster/keyspace", "cluster/readahead", "cluster/pubsub",
 			"cluster/catalog", "cluster/view", "cluster/dynamo", "cluster/rows", "cluster/outbox", "cluster/route", "cluster/quorum",
 			"cluster/ring", "cluster/clock", "cluster/wire", "cluster/sickness",

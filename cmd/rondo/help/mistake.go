@@ -29,11 +29,16 @@ func KnownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	if advice := fileAdvice("rondo server", args[0]); advice != "" && !cmd.HasParent() {
+	if advice := fileAdvice("rondo server", args[0]); advice != "" && isRondo(cmd) {
 		return errors.New(advice)
+	}
+	if args[0] == "bench" && isRondo(cmd) {
+		return errors.New("the benchmarks are now the program rondo-bench. Build it in Rondo's source with: make bin/rondo-bench")
 	}
 	return UnknownCommand(cmd, args)
 }
+
+func isRondo(cmd *cobra.Command) bool { return cmd.CommandPath() == "rondo" }
 
 // explainArguments makes cmd and all commands below it say what to type after a wrong argument.
 func explainArguments(cmd *cobra.Command) {
@@ -109,7 +114,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	switch advice, meant := redisconf.FlagAdvice(name), SimilarFlag(cmd, name); {
 	case advice != "" && takesSettings:
 		return fmt.Errorf("--%s is a flag of redis-server. %s\nTo translate a whole redis.conf: rondo config import redis.conf", name, advice)
-	case (advice != "" || isSetting) && !cmd.HasParent():
+	case (advice != "" || isSetting) && isRondo(cmd):
 		return fmt.Errorf("%w. %s", err, strings.TrimSpace("To run a node, use rondo server. "+advice))
 	case slices.Contains([]string{"p", "port", "host", "u", "url"}, name) && cmd.Flags().Lookup("addr") != nil:
 		return fmt.Errorf("%w. %s", err, addrAdvice)

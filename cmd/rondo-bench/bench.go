@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/cmd/rondo/help"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/migrate/endpoint"
 )
@@ -22,10 +24,10 @@ func newBench() *cobra.Command {
 	fill, useTLS := false, false
 	var secure endpoint.Options
 	cmd := &cobra.Command{
-		Use:   "bench",
+		Use:   "rondo-bench",
 		Short: "Put load on a server and report throughput and latency",
 		Long: `Put load on a server that speaks the Redis protocol and report throughput and
-latency. "bench compare" starts servers itself and puts them side by side.`,
+latency. "rondo-bench compare" starts servers itself and puts them side by side.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Progress = cmd.ErrOrStderr()
@@ -78,6 +80,7 @@ latency. "bench compare" starts servers itself and puts them side by side.`,
 	f.BoolVar(&o.LoadFirst, "load-first", o.LoadFirst, "set every key once before the measurement")
 	f.BoolVar(&fill, "load", false, "set every key once and measure nothing else")
 	cmd.AddCommand(newCompare(), newBenchCluster(), newBenchDisk(), newBenchSteady(), newBenchCache(), newBenchReport())
+	help.Install(cmd)
 	return cmd
 }
 
@@ -88,12 +91,12 @@ func newCompare() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "compare",
 		Short: "Run Redis and Rondo in turn under the same load and print both",
-		Long: `Run redis-server (append-only file, synced every second) and this rondo in turn,
+		Long: `Run redis-server (append-only file, synced every second) and Rondo in turn,
 in directories of their own, under the same load, and print throughput, latency,
 CPU time of the server for each command, memory, and the ratio to Redis.
 
 With --against another rondo, such as one built from an earlier commit, takes its
-turns between the two with the same arguments, and this one's ratio to it is
+turns between the two with the same arguments, and Rondo's ratio to it is
 printed as well: what a change costs, with the machine's noise cancelled out.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -117,7 +120,7 @@ printed as well: what a change costs, with the machine's noise cancelled out.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&redis, "redis", redis, "redis-server to compare with; empty for none")
-	f.StringVar(&rondo, "rondo", rondo, "rondo to measure (default this program)")
+	f.StringVar(&rondo, "rondo", rondo, "rondo to measure (default the rondo beside this program)")
 	f.StringVar(&against, "against", "", "another rondo to compare with, such as one of an earlier commit")
 	f.StringArrayVar(&rondoArgs, "rondo-arg", nil, "further argument of rondo server, such as --durability=always; may be given again")
 	f.IntVar(&o.Rounds, "rounds", o.Rounds, "how often each server has its turn; medians are printed")
@@ -139,16 +142,21 @@ printed as well: what a change costs, with the machine's noise cancelled out.`,
 // againstName is the name of the other build in the table.
 const againstName = "against"
 
-// programPath returns the path of the rondo to measure: by default this program.
+// programPath returns the path of the rondo to measure: by default the rondo beside this program. It does not search PATH, whose rondo
+// may be an older release.
 func programPath(path string) (string, error) {
 	if path != "" {
 		return path, nil
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return "", fmt.Errorf("find this program: %w; name one with --rondo", err)
+		return "", fmt.Errorf("find this program: %w; name the rondo to measure with --rondo", err)
 	}
-	return self, nil
+	path = filepath.Join(filepath.Dir(self), "rondo")
+	if _, err := os.Stat(path); err != nil {
+		return "", fmt.Errorf("there is no rondo to measure at %s: run make build, or name one with --rondo", path)
+	}
+	return path, nil
 }
 
 func newBenchCluster() *cobra.Command {
@@ -159,13 +167,13 @@ func newBenchCluster() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Start a cluster, load it over all its slots, and print what an operation costs all nodes",
-		Long: `Start a cluster of this rondo on loopback, load it through its cluster port over
+		Long: `Start a cluster of Rondo on loopback, load it through its cluster port over
 all slots at each level, and print the CPU time of all nodes together for each
 operation, with throughput and latency. A redis-server with replicas and an
 append-only file gets its turns in the same rounds, when there is one.
 
 With --against another rondo, such as one built from an earlier commit, gets its
-turns as well and this one's ratio to it is printed. With --profile the CPU
+turns as well and Rondo's ratio to it is printed. With --profile the CPU
 profiles of all nodes are kept, and what they say is printed.
 
 With --workloads it measures what applications send through the forwarding
@@ -192,7 +200,7 @@ links between the nodes, and prints the round trips and the rate.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&o.Rondo, "rondo", o.Rondo, "rondo to measure (default this program)")
+	f.StringVar(&o.Rondo, "rondo", o.Rondo, "rondo to measure (default the rondo beside this program)")
 	f.StringVar(&o.Against, "against", "", "another rondo to compare with, such as one of an earlier commit")
 	f.StringArrayVar(&o.RondoArgs, "rondo-arg", nil, "further argument of rondo server, such as --durability=always; may be given again")
 	f.StringVar(&o.Redis, "redis", o.Redis, "redis-server to run beside it with replicas; empty for none")
@@ -231,7 +239,7 @@ func measureCluster(cmd *cobra.Command, o bench.ClusterOptions, page benchPage) 
 	return page.write(r.Markdown())
 }
 
-// workloadFlags are the flags with which rondo bench cluster measures application workloads instead of single commands.
+// workloadFlags are the flags with which rondo-bench cluster measures application workloads instead of single commands.
 type workloadFlags struct {
 	names []string
 	delay time.Duration

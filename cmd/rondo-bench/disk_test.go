@@ -18,13 +18,12 @@ import (
 	"github.com/rondokv/rondo/test/testenv"
 )
 
-// diskArgs measure this test binary, which acts as rondo. The test fails if data is left behind.
+// diskArgs measure the rondo that TestMain has built. The test fails if data is left behind.
 func diskArgs(t *testing.T, args ...string) []string {
 	t.Helper()
 	if runtime.GOOS != "linux" {
 		t.Skip("measuring needs Linux")
 	}
-	t.Setenv(actAsRondo, "1")
 	temp := t.TempDir()
 	t.Cleanup(func() {
 		if left, _ := os.ReadDir(temp); len(left) != 0 {
@@ -32,8 +31,8 @@ func diskArgs(t *testing.T, args ...string) []string {
 		}
 	})
 	return append([]string{
-		"bench", "disk", "--servers", "rondo", "--keys", "500", "--gets", "100", "--sets", "100", "--clients", "4", "--rounds", "2",
-		"--idle", "1ms", "--idle-limit", "2ms", "--temp-dir", temp,
+		"disk", "--servers", "rondo", "--keys", "500", "--gets", "100", "--sets", "100", "--clients", "4", "--rounds", "2",
+		"--idle", "1ms", "--idle-limit", "2ms", "--temp-dir", temp, "--rondo", os.Getenv("RONDO_BIN"),
 	}, args...)
 }
 
@@ -45,7 +44,7 @@ func TestBenchDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	args := diskArgs(t, "--run", "cold", "--only", "get/16", "--json", samples, "--profile", dir, "--page", page)
-	code, out, errs := command(t, nil, args...)
+	code, out, errs := command(t, args...)
 	if code != 0 || !strings.Contains(out, "| GET P=16 | 200 |") {
 		t.Fatalf("exit status %d: %s%s", code, out, errs)
 	}
@@ -77,29 +76,29 @@ func TestBenchDisk(t *testing.T) {
 
 func TestBenchInACgroup(t *testing.T) {
 	cache := []string{
-		"bench", "cache", "--run", "small", "--systems", "rondo", "--keys", "100", "--requests", "100", "--duration", "1ms", "--temp-dir", t.TempDir(),
+		"cache", "--run", "small", "--systems", "rondo", "--keys", "100", "--requests", "100", "--duration", "1ms", "--temp-dir", t.TempDir(),
 	}
 	for _, args := range [][]string{cache, diskArgs(t, "--only", "load", "--rounds", "1")} {
 		// The wrapper records the server's cgroups and arguments.
 		wrapper := filepath.Join(t.TempDir(), "rondo")
-		script := fmt.Sprintf("#!/bin/sh\necho $(cat /proc/self/cgroup) \"$@\" >\"$0.seen\"\nexec %q \"$@\"\n", os.Args[0])
+		script := fmt.Sprintf("#!/bin/sh\necho $(cat /proc/self/cgroup) \"$@\" >\"$0.seen\"\nexec %q \"$@\"\n", os.Getenv("RONDO_BIN"))
 		if err := os.WriteFile(wrapper, []byte(script), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		code, out, errs := command(t, nil, append(args, "--cgroup", "--memory", "1gb", "--rondo", wrapper)...)
+		code, out, errs := command(t, append(args, "--cgroup", "--memory", "1gb", "--rondo", wrapper)...)
 		if err := machine.CheckMemoryCgroup(); err != nil {
-			testenv.SkipPart(t, args[1]+" in a cgroup", err.Error())
+			testenv.SkipPart(t, args[0]+" in a cgroup", err.Error())
 			if code != 1 || !strings.Contains(errs, "needs Linux, root") {
-				t.Errorf("%s without cgroups: exit status %d: %s%s", args[1], code, out, errs)
+				t.Errorf("%s without cgroups: exit status %d: %s%s", args[0], code, out, errs)
 			}
 			continue
 		}
 		if code != 0 || !strings.Contains(out, "the page cache") {
-			t.Fatalf("%s: exit status %d: %s%s", args[1], code, out, errs)
+			t.Fatalf("%s: exit status %d: %s%s", args[0], code, out, errs)
 		}
 		seen, err := os.ReadFile(wrapper + ".seen")
 		if err != nil || !regexp.MustCompile(`/rondo-\d+ .*--memory.limit.805306368`).Match(seen) {
-			t.Errorf("%s: want a cgroup and a memory.limit of 768mb, got %q, %v", args[1], seen, err)
+			t.Errorf("%s: want a cgroup and a memory.limit of 768mb, got %q, %v", args[0], seen, err)
 		}
 	}
 }
@@ -116,7 +115,8 @@ func TestBenchDiskCleansUpWhenInterrupted(t *testing.T) {
 	args := diskArgs(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if code := run(ctx, args, cli.Process{Out: io.Discard, Err: cancelOnWrite(cancel)}); code != 1 {
+	p := cli.Process{Out: io.Discard, Err: cancelOnWrite(cancel)}
+	if code := p.Execute(ctx, newBench(), args); code != 1 {
 		t.Errorf("exit status %d", code)
 	}
 }

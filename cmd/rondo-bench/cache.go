@@ -12,7 +12,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 )
 
-// cacheBench is the command line of rondo bench cache.
+// cacheBench is the command line of rondo-bench cache.
 type cacheBench struct {
 	o        bench.CacheOptions
 	runs     []string
@@ -48,7 +48,7 @@ The exit status is 1 if a request fails or a comparison is unfair. In the run
 	f.StringSliceVar(&b.runs, "run", []string{string(bench.CacheLarge), string(bench.CacheSmall)}, "comparisons: large, small, policies")
 	f.StringSliceVar(&o.Systems, "systems", nil, "systems to measure: redis, memcached, extstore, rondo, cluster")
 	f.StringSliceVar(&o.Policies, "policies", nil, "eviction policies: allkeys-lru, allkeys-lfu, allkeys-random")
-	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default this program)")
+	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default the rondo beside this program)")
 	f.StringArrayVar(&o.RondoArgs, "rondo-arg", nil, "further argument of every node; may be given again")
 	f.StringVar(&o.Redis, "redis", "redis-server", "redis-server to compare with")
 	f.StringVar(&o.Memcached, "memcached", "memcached", "memcached to compare with")

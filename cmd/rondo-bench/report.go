@@ -19,8 +19,8 @@ func newBenchReport() *cobra.Command {
 	out, figures, from := "docs/benchmarks.md", "", ""
 	cmd := &cobra.Command{
 		Use:   "report",
-		Short: "Measure this rondo beside Redis and write a page about it, with pictures",
-		Long: `Measure this rondo beside redis-server with the workloads of YCSB and with single
+		Short: "Measure Rondo beside Redis and write a page about it, with pictures",
+		Long: `Measure Rondo beside redis-server with the workloads of YCSB and with single
 commands, and a cluster of three nodes while one node is killed. Write the tables
 into a page, and the charts into a directory of the same name beside it. The rest
 of the page is kept.
@@ -64,7 +64,7 @@ page is written again from such a file.`,
 	f.StringVar((*string)(&o.Section), "section", "", "measure only this table: commands, clients, node-death")
 	conf.DurationVar(f, &o.Time, "time", o.Time, "length of all measurements together; starting servers and loading data comes on top")
 	f.StringVar(&o.Redis, "redis", o.Redis, "redis-server to compare with")
-	f.StringVar(&o.Rondo, "rondo", o.Rondo, "rondo to measure (default this program)")
+	f.StringVar(&o.Rondo, "rondo", o.Rondo, "rondo to measure (default the rondo beside this program)")
 	f.StringVar(&o.Commit, "commit", "", "what it was built from, for the page")
 	f.StringVar(&o.TempDir, "temp-dir", o.TempDir, "directory for the servers' data")
 	f.StringVar(&figures, "figures", figures, "file to keep the figures in")
@@ -95,7 +95,7 @@ type benchPage struct {
 
 func (p *benchPage) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&p.path, "page", "", "page of benchmarks in which to replace this table; ignored if cells or servers are left out")
-	cmd.Flags().StringVar(&p.commit, "commit", "", "commit that this program was built from, for the table; ignored with --rondo")
+	cmd.Flags().StringVar(&p.commit, "commit", "", "commit that rondo was built from, for the table; ignored with --rondo")
 }
 
 // forTable returns the page for one table, before its measurement starts. A partial measurement gets no page, so that it does not

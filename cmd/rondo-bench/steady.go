@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 )
 
-// steadyBench is the command line of rondo bench steady.
+// steadyBench is the command line of rondo-bench steady.
 type steadyBench struct {
 	o    bench.SteadyOptions
 	runs []string
@@ -52,7 +52,7 @@ Error replies are counted. A wrong or missing value ends the run with status 1.`
 	f.Float64Var(&o.Scale, "scale", o.Scale, "factor for the number of keys; it does not change --memory")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "memory of each server, including the page cache")
 	conf.DurationVar(f, &o.IdleLimit, "idle-limit", o.IdleLimit, "longest wait for the compactions after the load")
-	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default this program)")
+	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default the rondo beside this program)")
 	f.StringVar(&o.Against, "against", "", "another rondo to compare with, such as one of an earlier commit")
 	f.StringArrayVar(&o.RondoArgs, "rondo-arg", nil, "further argument of every node; may be given again")
 	f.StringVar(&o.Kvrocks, "kvrocks", "", "kvrocks to compare with; empty for none (default $KVROCKS, or kvrocks on PATH)")

@@ -17,7 +17,7 @@ import (
 
 const cgroupUsage = "make --memory a hard limit that includes the page cache; memory.limit is 75% of it; needs root"
 
-// diskBench is the command line of rondo bench disk.
+// diskBench is the command line of rondo-bench disk.
 type diskBench struct {
 	o             disk.Options
 	runs          []string
@@ -32,7 +32,7 @@ func newBenchDisk() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "disk",
 		Short: "Measure a standalone node beside Kvrocks, with data larger than memory",
-		Long: `Start this rondo and Apache Kvrocks, load more data than fits in their memory, and
+		Long: `Start Rondo and Apache Kvrocks, load more data than fits in their memory, and
 print the CPU time for an operation, throughput, latency, memory and disk space.
 The CPU time includes the flushes and compactions that follow the requests.
 
@@ -46,7 +46,7 @@ The CPU time includes the flushes and compactions that follow the requests.
 The defaults that are marked "scaled" apply to --memory 400mb. They grow and
 shrink with --memory.
 
-With --cgroup, both servers are sized as in "rondo bench steady". The run "cold"
+With --cgroup, both servers are sized as in "rondo-bench steady". The run "cold"
 then drops no files, because the cgroup limits the page cache.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return b.run(cmd) },
@@ -56,7 +56,7 @@ then drops no files, because the cgroup limits the page cache.`,
 	f.StringSliceVar(&b.runs, "run", []string{string(disk.Base)}, "measurements: base, matrix, cold, latency, compressible")
 	f.StringSliceVar(&o.Only, "only", nil, "measure only cells with these words, such as get/16 or 3x/1kb/zipfian; their load always runs")
 	f.StringVar(&b.servers, "servers", "both", "servers to measure: rondo, kvrocks, both")
-	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default this program)")
+	f.StringVar(&o.Rondo, "rondo", "", "rondo to measure (default the rondo beside this program)")
 	f.StringArrayVar(&o.Set, "set", nil, "further setting of Rondo, such as cache.rows=32mb; may be given again")
 	f.StringVar(&o.Kvrocks, "kvrocks", "", "kvrocks to compare with (default $KVROCKS, or kvrocks on PATH)")
 	f.Var((*sizeFlag)(&o.Memory), "memory", "memory.limit of Rondo, for which the caches of Kvrocks are sized too")
@@ -90,7 +90,7 @@ func (b *diskBench) options(cmd *cobra.Command) (all []disk.Options, err error) 
 	for _, d := range b.distributions {
 		o.Distributions = append(o.Distributions, load.Distribution(d))
 	}
-	if o.Rondo, err = programPath(o.Rondo); err != nil {
+	if o.Rondo, err = programPath(o.Rondo); err != nil && b.servers != "kvrocks" {
 		return nil, err
 	}
 	o.Kvrocks = cmp.Or(o.Kvrocks, os.Getenv("KVROCKS"), "kvrocks")
