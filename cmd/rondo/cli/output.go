@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"sync"
+	"text/tabwriter"
 	"time"
 
 	"golang.org/x/term"
@@ -86,4 +88,24 @@ func Bar[N int | uint64](done, all N) string {
 	const width = 30
 	full := int(width * min(done, all) / max(all, 1))
 	return "[" + strings.Repeat("#", full) + strings.Repeat(".", width-full) + "]"
+}
+
+// Aligned aligns the columns of a table whose cells are separated by tabs.
+func Aligned(table string) string {
+	var b strings.Builder
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	_, _ = io.WriteString(t, table) // into a strings.Builder, which cannot fail
+	_ = t.Flush()
+	return b.String()
+}
+
+// OrDash returns a dash for an empty cell of a table.
+func OrDash(text string) string { return cmp.Or(text, "-") }
+
+// RestoreWarnings returns one line for each warning of a restore.
+func RestoreWarnings(warnings []string) (text string) {
+	for _, w := range warnings {
+		text += "Warning: " + w + ".\n"
+	}
+	return text
 }
