@@ -243,7 +243,7 @@ func TestRangesWithoutCachedRowsSkipTheCache(t *testing.T) {
 		{"the fields of a hash", row("h", object.SubHashField), row("h", object.SubHashField+1), true},
 		{"a slot", object.AppendSlotKey(nil, 7), object.AppendSlotKey(nil, 8), true},
 	} {
-		cache := rowcache.New(1<<20, object.KeyRowLen)
+		cache := rowcache.New(1<<20, 1, object.KeyRowLen)
 		cache.Put(c.lo, []byte("planted"))
 		forgetRange(cache, c.lo, c.hi)
 		_, survived := cache.Get(nil, c.lo)

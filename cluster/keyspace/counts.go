@@ -103,16 +103,6 @@ func (c *Counts) Add(slot object.Slot, db uint8, t Tally) {
 // Set replaces the counts of a database in a slot.
 func (c *Counts) Set(slot object.Slot, db uint8, t Tally) { c.Add(slot, db, t.Minus(c.In(slot, db))) }
 
-// AddName adds a key's hash to the digest of its slot, or subtracts it if the key is not stored any more. key is the engine key of its
-// row. REQUIRES: Add has counted the change.
-func (c *Counts) AddName(key []byte, stored bool) {
-	slot, db, keyHash := object.ParseScanKey(key)
-	if !stored {
-		keyHash = -keyHash
-	}
-	c.Replace(slot, db, c.In(slot, db), c.Digest(slot, db)+keyHash)
-}
-
 // Digest returns the sum of the key hashes of a database in a slot.
 func (c *Counts) Digest(slot object.Slot, db uint8) uint64 { return c.table(db)[slot].digest.Load() }
 

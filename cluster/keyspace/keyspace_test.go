@@ -234,3 +234,13 @@ func testSizeWhileANodeComesBack(t *testing.T) {
 		}
 	}
 }
+
+// AddName adds a key's hash to the digest of its slot, or subtracts it if the key is not stored any more. key is the engine key of its
+// row. REQUIRES: Add has counted the change.
+func (c *Counts) AddName(key []byte, stored bool) {
+	slot, db, keyHash := object.ParseScanKey(key)
+	if !stored {
+		keyHash = -keyHash
+	}
+	c.Replace(slot, db, c.In(slot, db), c.Digest(slot, db)+keyHash)
+}

@@ -57,7 +57,7 @@ func NewPacer(b Backlog, operations func() int64, width int) *Pacer {
 		}}
 	}
 	p := &Pacer{
-		Pacer: pace.NewWide(func() float64 { return shareAt(b.Fill(), b.Level0.Sublevels()) }, width),
+		Pacer: pace.New(func() float64 { return shareAt(b.Fill(), b.Level0.Sublevels()) }, width),
 		flush: throttle(func() float64 { return flushDutyAt(b.Fill()) }),
 		scan:  throttle(func() float64 { return scanDuty }),
 	}

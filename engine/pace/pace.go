@@ -41,12 +41,9 @@ type turn struct {
 	begun   chan struct{}
 }
 
-// New returns a Pacer. share says how long workers run, in ratio to the time that they waited. Close frees four file
-// descriptors.
-func New(share func() float64) *Pacer { return NewWide(share, 1) }
-
-// NewWide is New for a machine on which width workers may run at once.
-func NewWide(share func() float64, width int) *Pacer {
+// New returns a Pacer under which width workers may run at once. share says how long workers run, in ratio to the time that they
+// waited. Close frees four file descriptors.
+func New(share func() float64, width int) *Pacer {
 	return &Pacer{share: share, width: max(width, 1), poller: newPoller(), polled: newPoller()}
 }
 

@@ -14,7 +14,7 @@ import (
 // On one processor a request that has arrived is served before the worker's next turn.
 func TestRequestsComeBetweenTurns(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	p := New(func() float64 { return 1 })
+	p := New(func() float64 { return 1 }, 1)
 	defer p.Close()
 	in, out, err := os.Pipe()
 	if err != nil {
@@ -51,7 +51,7 @@ func TestRequestsComeBetweenTurns(t *testing.T) {
 }
 
 func TestWorkersGoOnAfterClose(t *testing.T) {
-	p := New(func() float64 { return 1 })
+	p := New(func() float64 { return 1 }, 1)
 	var workers sync.WaitGroup
 	for weight := 1; weight <= 4; weight++ {
 		workers.Go(func() {

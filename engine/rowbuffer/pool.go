@@ -23,11 +23,8 @@ type Pool struct {
 	free  [][]byte // chunks of mem that came back
 }
 
-// NewPool returns a pool of size bytes. Free gives them back.
-func NewPool(size int) *Pool { return NewPoolFor(size, usualRows) }
-
-// NewPoolFor is NewPool for so many Rows that take writes at the same time.
-func NewPoolFor(size, rows int) *Pool {
+// NewPool returns a pool of size bytes for so many Rows that take writes at the same time. Free gives the bytes back.
+func NewPool(size, rows int) *Pool {
 	chunks := chunksAPool * max(rows, usualRows) / usualRows
 	return &Pool{mem: offheap.Allocate(size), shift: uint8(bits.Len(uint(size/chunks/unit)|1) - 1)}
 }

@@ -19,7 +19,7 @@ func hashOf(key []byte) uint32 {
 }
 
 func newPool(t *testing.T, size int) *Pool {
-	p := NewPool(size)
+	p := NewPool(size, usualRows)
 	t.Cleanup(p.Free)
 	return p
 }

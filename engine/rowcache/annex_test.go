@@ -16,7 +16,7 @@ func newTestLoan(t *testing.T, c *Cache, step int64) *Loan {
 
 func TestLoanFollowsTheRows(t *testing.T) {
 	const keys, size = 10_000, 512 << 10
-	c := New(size, nil)
+	c := newCache(size, nil)
 	loan, row := newTestLoan(t, c, size/4), make([]byte, 100)
 	read := func(first int) (hits int) {
 		for i := first; i < first+keys; i++ {

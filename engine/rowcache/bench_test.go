@@ -30,7 +30,7 @@ func filled(b *testing.B, c *Cache) [][]byte {
 }
 
 func BenchmarkHit(b *testing.B) {
-	c := New(512<<20, nil)
+	c := newCache(512<<20, nil)
 	defer c.Close()
 	keys := filled(b, c)
 	r := rand.New(rand.NewPCG(1, 2))
@@ -47,7 +47,7 @@ func BenchmarkHit(b *testing.B) {
 
 // BenchmarkHitHot is a working set that the processor's caches hold.
 func BenchmarkHitHot(b *testing.B) {
-	c := New(512<<20, nil)
+	c := newCache(512<<20, nil)
 	defer c.Close()
 	keys := filled(b, c)
 	b.ResetTimer()
@@ -57,7 +57,7 @@ func BenchmarkHitHot(b *testing.B) {
 }
 
 func BenchmarkPutExisting(b *testing.B) {
-	c := New(512<<20, nil)
+	c := newCache(512<<20, nil)
 	defer c.Close()
 	keys := filled(b, c)
 	r := rand.New(rand.NewPCG(1, 2))
@@ -71,7 +71,7 @@ func BenchmarkPutExisting(b *testing.B) {
 
 // BenchmarkPutEvicting fills a cache that has room for a tenth of the keys.
 func BenchmarkPutEvicting(b *testing.B) {
-	c := New(32<<20, nil)
+	c := newCache(32<<20, nil)
 	defer c.Close()
 	keys := filled(b, c)
 	row := make([]byte, 150)
@@ -88,7 +88,7 @@ func BenchmarkMemory(b *testing.B) {
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
-		c := New(1<<30, nil)
+		c := newCache(1<<30, nil)
 		keys := filled(b, c)
 		runtime.GC()
 		runtime.ReadMemStats(&after)
@@ -105,7 +105,7 @@ func BenchmarkMemory(b *testing.B) {
 
 // BenchmarkZipf reports the share of hits with a tenth of the bytes.
 func BenchmarkZipf(b *testing.B) {
-	c := New(28<<20, nil)
+	c := newCache(28<<20, nil)
 	defer c.Close()
 	z := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.01, 1, benchEntries-1)
 	row := make([]byte, 150)

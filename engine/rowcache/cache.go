@@ -4,8 +4,6 @@ import (
 	"hash/maphash"
 	"math/bits"
 
-	"github.com/rondokv/rondo/internal/machine"
-	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/internal/offheap"
 )
 
@@ -26,11 +24,6 @@ type Cache struct {
 	removals removals
 }
 
-// New returns a cache that uses about capacity bytes at most. Close gives them back. parent is for DropChildren; nil: no key has one.
-func New(capacity int64, parent ParentLen) *Cache {
-	return NewSharded(capacity, sizing.Defaults(machine.LimitCores()).RowCacheShards, parent)
-}
-
 // shardsOf returns a power of two near the wanted number, with which a shard is neither too small nor too large.
 func shardsOf(capacity int64, wanted int) int {
 	n := 1
@@ -40,8 +33,9 @@ func shardsOf(capacity int64, wanted int) int {
 	return n
 }
 
-// NewSharded is New for a cache with about so many shards, each with its own lock.
-func NewSharded(capacity int64, shards int, parent ParentLen) *Cache {
+// New returns a cache that uses about capacity bytes at most, in about so many shards with a lock each. Close gives the bytes back.
+// parent is for DropChildren; nil: no key has one.
+func New(capacity int64, shards int, parent ParentLen) *Cache {
 	n := shardsOf(capacity, shards)
 	c := &Cache{seed: maphash.MakeSeed(), shards: make([]shard, n), shift: uint(64 - bits.TrailingZeros(uint(n)))}
 	each := (capacity - capacity/indexShare) / int64(n) / unit * unit

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/rondokv/rondo/internal/machine"
+	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/test/testseed"
 )
 
@@ -17,7 +19,7 @@ func key(i int) []byte { return fmt.Appendf(nil, "key%06d", i) }
 func TestModel(t *testing.T) {
 	for seed := range testseed.Sample(20) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		c := New(64<<10, nil)
+		c := newCache(64<<10, nil)
 		loan := newTestLoan(t, c, 16<<10)
 		model := map[string]string{}
 		hits, absent := 0, 0
@@ -110,7 +112,7 @@ func check(t *testing.T, c *Cache) {
 
 // TestScanResistance: rows that are asked for now and then outlive a scan over twenty times what the cache holds.
 func TestAFullCacheCopiesLargeRowsOnlyIfTheyAreReadAgain(t *testing.T) {
-	c, row := New(4<<20, nil), make([]byte, largeRow)
+	c, row := newCache(4<<20, nil), make([]byte, largeRow)
 	defer c.Close()
 	read := func(i int) (hit bool) {
 		if _, hit = c.Get(nil, key(i)); !hit {
@@ -139,7 +141,7 @@ func TestAFullCacheCopiesLargeRowsOnlyIfTheyAreReadAgain(t *testing.T) {
 }
 
 func TestScanResistance(t *testing.T) {
-	c := New(1<<20, nil)
+	c := newCache(1<<20, nil)
 	defer c.Close()
 	row := make([]byte, 100)
 	for range 10 {
@@ -171,7 +173,7 @@ func TestScanResistance(t *testing.T) {
 }
 
 func TestTooBig(t *testing.T) {
-	c := New(1<<20, nil)
+	c := newCache(1<<20, nil)
 	defer c.Close()
 	c.Put(key(1), []byte("small"))
 	c.Put(key(1), make([]byte, 1<<20))
@@ -186,7 +188,7 @@ func TestTooBig(t *testing.T) {
 }
 
 func TestConcurrent(t *testing.T) {
-	c := New(1<<20, nil)
+	c := newCache(1<<20, nil)
 	defer c.Close()
 	var wg sync.WaitGroup
 	for w := range 8 {
@@ -212,7 +214,7 @@ func TestConcurrent(t *testing.T) {
 
 // TestRowsAreCopies: what Get gave stays as it was, and what Put took may change.
 func TestRowsAreCopies(t *testing.T) {
-	c := New(1<<20, nil)
+	c := newCache(1<<20, nil)
 	defer c.Close()
 	row := []byte("first")
 	c.Put(key(1), row)
@@ -225,7 +227,7 @@ func TestRowsAreCopies(t *testing.T) {
 }
 
 func TestClearAndClose(t *testing.T) {
-	c := New(1<<20, nil)
+	c := newCache(1<<20, nil)
 	for i := range 3000 {
 		c.Put(key(i), key(i))
 	}
@@ -246,7 +248,7 @@ func TestClearAndClose(t *testing.T) {
 }
 
 func TestRowsThatChangeALittleStayInPlace(t *testing.T) {
-	c := New(1<<20, nil)
+	c := newCache(1<<20, nil)
 	defer c.Close()
 	c.Put(key(1), make([]byte, 400))
 	c.Put(key(1), make([]byte, 430))
@@ -260,7 +262,7 @@ func TestRowsThatChangeALittleStayInPlace(t *testing.T) {
 }
 
 func TestFirstOverwriteStaysInPlace(t *testing.T) {
-	c := New(1<<20, nil)
+	c := newCache(1<<20, nil)
 	defer c.Close()
 	for n := range 3 * unit {
 		key := []byte{byte(n)}
@@ -274,7 +276,7 @@ func TestFirstOverwriteStaysInPlace(t *testing.T) {
 }
 
 func TestUpdateAddsKeysUntilTheCacheIsFull(t *testing.T) {
-	c := New(64<<10, nil)
+	c := newCache(64<<10, nil)
 	defer c.Close()
 	c.Update(key(0), []byte("first"))
 	if _, ok := c.Get(nil, key(0)); !ok {
@@ -299,4 +301,8 @@ func TestHugeCacheFitsItsLocations(t *testing.T) {
 	if units := capacity / int64(shardsOf(capacity, 4)) / unit; units >= 1<<32 {
 		t.Errorf("a shard has %d units", units)
 	}
+}
+
+func newCache(capacity int64, parent ParentLen) *Cache {
+	return New(capacity, sizing.Defaults(machine.LimitCores()).RowCacheShards, parent)
 }

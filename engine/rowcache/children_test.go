@@ -28,7 +28,7 @@ func parentLen(key []byte) int {
 func TestDropChildrenModel(t *testing.T) {
 	for seed := range testseed.Sample(20) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		c := New(64<<10, parentLen)
+		c := newCache(64<<10, parentLen)
 		defer c.Close()
 		if seed%2 == 1 {
 			c.removals.latest.Store(math.MaxUint32 - 100) // the numbers come to their end
@@ -76,7 +76,7 @@ func TestDropChildrenModel(t *testing.T) {
 
 // TestForgottenMakeRoom: what was forgotten with its parent does not keep new rows out, however often it was read.
 func TestForgottenMakeRoom(t *testing.T) {
-	c := New(1<<20, parentLen)
+	c := newCache(1<<20, parentLen)
 	defer c.Close()
 	row := make([]byte, 100)
 	for range 10 {
@@ -102,7 +102,7 @@ func TestForgottenMakeRoom(t *testing.T) {
 
 // TestRemovalsBeginAgain: rows are kept as before once the numbers of removals have come to their end.
 func TestRemovalsBeginAgain(t *testing.T) {
-	c := New(64<<10, parentLen)
+	c := newCache(64<<10, parentLen)
 	defer c.Close()
 	c.removals.latest.Store(math.MaxUint32 - 1)
 	c.DropChildren(child(1, -1))

@@ -23,7 +23,7 @@ func resident() int64 {
 // Rows that grow and shrink again and again are all kept, in little more memory than they need, while the rings go round.
 func TestRowsThatMoveLeaveLittleBehind(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // four shards
-	c := New(4<<30, nil)
+	c := newCache(4<<30, nil)
 	defer c.Close()
 	const rows, short, long = 20_000, 2000, 3000
 	keys, row := make([][]byte, rows), make([]byte, long)

@@ -80,7 +80,7 @@ func New(o Options) *Buffer {
 	w := &Buffer{seed: maphash.MakeSeed(), size: o.Bytes, FlushWanted: make(chan struct{}, 1), long: make(chan int, 1)}
 	w.parts = make(partList, 1<<(bits.Len(uint(min(max(o.Parts, 1), layout.DataStripes)))-1))
 	w.sorters = newSorters(w.parts)
-	w.pool = rowbuffer.NewPoolFor(o.Bytes, layout.DataStripes+(layout.Stripes-layout.DataStripes)*len(w.parts))
+	w.pool = rowbuffer.NewPool(o.Bytes, layout.DataStripes+(layout.Stripes-layout.DataStripes)*len(w.parts))
 	w.room.L = &w.mu
 	w.knownRoom.Store(int64(mostFilteredKeys(o.RowCacheBytes + o.BlockCacheBytes)))
 	w.Elements = newElementFilter(w.hash, o.RowCacheBytes)

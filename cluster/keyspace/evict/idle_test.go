@@ -10,7 +10,7 @@ import (
 
 func TestSinceUse(t *testing.T) {
 	const then = 1 << 30
-	u := NewUses(1, false)
+	u := newUses(1, false, 0)
 	u.Touch(1, then)
 	for now, want := range map[int64]int64{then: 0, then + 80: 80, then - 3: 0} {
 		if got, known := u.SinceUse(1, now); !known || got != want {
@@ -43,7 +43,7 @@ func TestUsesPastTheirWraps(t *testing.T) {
 
 func TestIdleTimeRunsAfterClockStepsBack(t *testing.T) {
 	const then, now = 1 << 34, 1<<34 - 40*ticksPerDay
-	u := NewUses(1, false)
+	u := newUses(1, false, 0)
 	u.Touch(1, then)
 	u.Age(then)
 	u.Age(now)
@@ -57,7 +57,7 @@ func TestRunAgesUses(t *testing.T) {
 		const week = 7 * 24 * time.Hour
 		now := func() object.HLC { return object.HLCOf(time.Now().UnixMilli()) }
 		e, key := New(Options{Now: now}), make([]byte, object.ScanKeyLen)
-		e.uses.Store(NewUses(1, false))
+		e.uses.Store(newUses(1, false, 0))
 		e.Changed(key, true, now())
 		go e.Run(t.Context())
 		time.Sleep(week)

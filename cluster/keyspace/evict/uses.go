@@ -60,11 +60,8 @@ const (
 	lineBytes = 4 * ways
 )
 
-// NewUses returns a table for a number of keys. frequent: it counts uses; else it keeps their times. It takes about 5 to 10 bytes a key, and
-// 256 MB at most.
-func NewUses(keys int64, frequent bool) *Uses { return newUses(keys, frequent, 0) }
-
-// newUses is NewUses with the limit Options.UsesBytes.
+// newUses returns a table for a number of keys. frequent: it counts uses; else it keeps their times. It takes about 5 to 10 bytes a key, and
+// at most maxBytes, which is Options.UsesBytes.
 func newUses(keys int64, frequent bool, maxBytes int64) *Uses {
 	maxLines := 1 << bits.Len64(uint64(cmp.Or(maxBytes, sizing.Defaults(1).UsesBytes)/lineBytes/2))
 	n := 1 << bits.Len64(uint64(max(keys, 1<<14)/fill))

@@ -8,7 +8,7 @@ import (
 // The table agrees with a map that forgets nothing on nearly every pair of keys, while keys come and go.
 func TestUsesAgainstAMap(t *testing.T) {
 	const keys = 20_000
-	u, last, r := NewUses(keys, false), map[uint64]int64{}, rand.New(rand.NewPCG(1, 2))
+	u, last, r := newUses(keys, false, 0), map[uint64]int64{}, rand.New(rand.NewPCG(1, 2))
 	now := int64(1 << 40)
 	for i := range 40 * keys {
 		k := r.Uint64N(keys) * 0x1234567
@@ -39,7 +39,7 @@ func TestUsesAgainstAMap(t *testing.T) {
 
 // What is used more often has the greater count, and loses it when it is not used any more.
 func TestUsesAreCounted(t *testing.T) {
-	u := NewUses(10, true)
+	u := newUses(10, true, 0)
 	now := int64(1 << 40)
 	for i := range 10_000 {
 		u.Touch(1, now)
@@ -60,7 +60,7 @@ func BenchmarkTouch(b *testing.B) {
 	for _, frequent := range []bool{false, true} {
 		b.Run(map[bool]string{false: "lru", true: "lfu"}[frequent], func(b *testing.B) {
 			const keys = 1 << 20
-			u := NewUses(keys, frequent)
+			u := newUses(keys, frequent, 0)
 			for i := range b.N {
 				u.Touch(uint64(i)*0x9e3779b9%keys, 1<<40)
 			}
@@ -72,7 +72,7 @@ func BenchmarkTouch(b *testing.B) {
 func TestLaterUseIsTheLatest(t *testing.T) {
 	const now = 1000*ticksPerMinute - 1
 	for _, frequent := range []bool{false, true} {
-		u := NewUses(1, frequent)
+		u := newUses(1, frequent, 0)
 		u.add(1, now-2*ticksPerMinute)
 		u.Touch(2, now+1)
 		if old, recent := u.Idle(1, now), u.Idle(2, now); recent >= old {
@@ -84,7 +84,7 @@ func TestLaterUseIsTheLatest(t *testing.T) {
 // Uses of keys that may not exist displace no key.
 func TestMissingKeysTakeNoPlace(t *testing.T) {
 	const now = 1 << 30
-	u := NewUses(1, false)
+	u := newUses(1, false, 0)
 	u.Touch(0, now)
 	for k := range uint64(200_000) {
 		u.refresh(1+k, now+1)
@@ -98,7 +98,7 @@ func TestMissingKeysTakeNoPlace(t *testing.T) {
 func TestGrownTableKnowsNewKeys(t *testing.T) {
 	const keys, newest, now = 190_000, 20_000, 1 << 30
 	for _, frequent := range []bool{false, true} {
-		u := NewUses(0, frequent)
+		u := newUses(0, frequent, 0)
 		for k := range int64(keys) {
 			if u.Small(k) {
 				u = u.Grown(k)
