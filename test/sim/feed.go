@@ -176,7 +176,7 @@ func (h feedHost) runAtOnce(requests []*request.Request) {
 	for i, r := range requests {
 		key := slices.IndexFunc(w.plan.keys, func(k keyPlan) bool { return w.partitionOf(k.slot) == w.partitionOf(r.Slot) })
 		calls[i] = t.newCall(t.stepRecord(key), request.Request{
-			Op: &sinkOp{compoundOp: r.Op.(compoundOp)}, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
+			Op: &sinkOp{ForwardedOp: r.Op.Needs().Forward}, Slot: r.Slot, Write: r.Write, Atomic: r.Atomic, ReadLevel: r.ReadLevel, WriteLevel: r.WriteLevel,
 		})
 		calls[i].machine.Start(t.Time())
 	}
@@ -192,24 +192,21 @@ func (h feedHost) runAtOnce(requests []*request.Request) {
 // sinkID stands in a body for the id of a record: the operations of a sink are not in the history.
 const sinkID = math.MaxUint32
 
-type compoundOp interface {
-	request.ForwardedOp
-	IsCompound() bool
-}
-
 // sinkOp adds the simulator's header to the body of a sink's operation.
 type sinkOp struct {
-	compoundOp
+	request.ForwardedOp
 	request.NoRepeat // an append is a transaction
 }
 
-func (o *sinkOp) Needs() request.Needs   { return request.Needs{Forward: o, Compound: o, Recovery: o} }
+func (o *sinkOp) Needs() request.Needs {
+	return request.Needs{Forward: o, Compound: o.ForwardedOp.Needs().Compound, Recovery: o}
+}
 func (*sinkOp) Outcome() request.Outcome { return request.Outcome{} }
 
 func (*sinkOp) Abandoned() bool { return false }
 
 func (o *sinkOp) AppendBody(dst []byte) []byte {
-	return o.compoundOp.AppendBody(binary.AppendUvarint(dst, sinkID))
+	return o.ForwardedOp.AppendBody(binary.AppendUvarint(dst, sinkID))
 }
 
 func (w *world) parseSinkOp(slot object.Slot, body []byte) (request.ForwardedOp, error) {
@@ -218,7 +215,7 @@ func (w *world) parseSinkOp(slot object.Slot, body []byte) (request.ForwardedOp,
 		w.fail("I66 forward", -1, "an operation of the feed: %v", err)
 		return nil, err
 	}
-	return &sinkOp{compoundOp: &parsedOp{Op: parsed, body: body}}, nil
+	return &sinkOp{ForwardedOp: &parsedOp{Op: parsed, body: body}}, nil
 }
 
 // parsedOp is a sink's operation at the node to which it was forwarded.
@@ -227,7 +224,7 @@ type parsedOp struct {
 	body, reply []byte
 }
 
-func (o *parsedOp) Needs() request.Needs          { return request.Needs{Forward: o} }
+func (o *parsedOp) Needs() request.Needs          { return request.Needs{Forward: o, Compound: o} }
 func (*parsedOp) Outcome() request.Outcome        { return request.Outcome{} }
 func (o *parsedOp) IsCompound() bool              { return product.Compound(o.Op) }
 func (o *parsedOp) AppendBody(dst []byte) []byte  { return append(dst, o.body...) }
