@@ -83,7 +83,7 @@ func (s Setting) Set(c *Config, text string) error {
 }
 
 // load is Set for a value from a file, a variable or a flag. It also reads false as the setting's word off or no, because Helm and other
-// tools for YAML 1.1 rewrite these words. CONFIG SET does not, so that nodes of older releases never get such a text.
+// tools for YAML 1.1 rewrite these words. CONFIG SET does not, so that other nodes never get such a text.
 func (s Setting) load(c *Config, text string) error {
 	err := s.Set(c, text)
 	hasWords := s.Kind == KindEnum || s.Kind == KindSize || s.Kind == KindDuration || s.Kind == KindAddress || s.Kind == KindInteger

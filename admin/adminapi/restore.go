@@ -26,7 +26,6 @@ type RestoreRequest struct {
 	Reshape bool        `json:"reshape,omitempty"` // merge the members even if there is one for each node
 
 	// At asks for the writes before a time, and makes Name optional. The zero time is the latest restorable time.
-	// Older releases refuse a request with an unknown field.
 	At *time.Time `json:"at,omitempty"`
 }
 

@@ -65,7 +65,7 @@
 // The dispatcher gives each request to one of two roles: plain.go or package txn. Both use coord, which imports neither.
 // A FastPath (fast*.go) runs the usual reads and blind writes without steps, and hands them to these roles if anything else happens.
 //
-// Package request describes operations, and package timing has Time. aliases.go exports the names that a driver needs.
+// Package request describes operations, and package timing has Time.
 //
 // # Rings that change
 //

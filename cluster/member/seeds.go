@@ -39,7 +39,7 @@ const maxFound = 64
 type seedFinder struct {
 	find Finder
 	self object.NodeID
-	// Addresses that are taken for gossip addresses without asking: an older release logs an error when its gossip port is asked.
+	// Addresses that are taken for gossip addresses without asking, which saves the question.
 	ownPort string
 	stored  []string
 

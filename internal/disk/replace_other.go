@@ -7,7 +7,10 @@ import (
 	"os"
 )
 
-// ReplaceWithMode is neither atomic nor durable here, because renameio does not support Windows.
+// ReplaceWithMode is not durable here. It cannot use renameio, which does not support Windows.
 func ReplaceWithMode(path string, contents []byte, mode fs.FileMode) error {
-	return os.WriteFile(path, contents, mode)
+	if err := os.WriteFile(path+".new", contents, mode); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
 }

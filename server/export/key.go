@@ -17,7 +17,7 @@ const (
 	// A page has at most pageElements elements, and about pageBytes.
 	pageElements = 1000
 	pageBytes    = 1 << 20
-	// atOnceBytes is the size up to which command.ExportsAtOnce is followed.
+	// atOnceBytes is the size up to which corecmd.ExportsAtOnce is followed.
 	atOnceBytes = 32 << 20
 	// A key that is replaced while it is read is read again, up to mostTries times in all. The second to fourth try each have pages of
 	// pageGrowth times the size: a collection that is replaced so often is written by single commands, which cost as much as one large page.
@@ -125,7 +125,7 @@ func (k key) writeLarge(head *command.Page, scale int) error {
 	k.spool.reset()
 	runs := allRuns(head.Type, most)
 	parts := make([]command.Section, len(runs))
-	for i, run := range slices.Backward(runs) { // the order that command.WriteCollection expects
+	for i, run := range slices.Backward(runs) { // the order that corecmd.WriteCollection expects
 		from := k.spool.size()
 		if err := k.gather(head, run, scale); err != nil {
 			return err

@@ -74,7 +74,7 @@ func (s Sink) Reset(gap outbox.ID) error {
 	return s.appendAll(settings, streams, uint64(gap.HLC.UnixMilli()))
 }
 
-// appendAll appends the entries of each stream. resetAfter is that of command.FeedOptions.
+// appendAll appends the entries of each stream. resetAfter is that of streamcmd.FeedOptions.
 func (s Sink) appendAll(settings *Settings, streams [][]entry, resetAfter uint64) error {
 	for ; settings != nil && slices.ContainsFunc(streams, func(es []entry) bool { return len(es) > 0 }); settings = s.Host.Settings() {
 		if err := s.appendSome(settings, streams, resetAfter); err != nil && !s.Host.Pause(err) {

@@ -17,7 +17,5 @@
 //	key      = access u8 | pattern                     access: 1 read, plus 2 write
 //	name, first argument, pattern, channel = uvarint length | bytes; counts are uvarints
 //
-// Release 0.5 refuses the flag 8, so it never takes a user of some databases for a user of all. Other rights have the same bytes as in 0.5.
-//
 // The package knows nothing of passwords and connections: see package acl.
 package rights

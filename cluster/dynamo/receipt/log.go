@@ -23,7 +23,7 @@ type Receipt struct {
 // committed is the First of a write in a transaction's entry. The entry's stamps are those of a whole batch.
 const committed = object.HLC(math.MaxUint64)
 
-// Committed reports whether the write has run in a transaction, which is committed. Release 0.4 does not say so.
+// Committed reports whether the write has run in a transaction, which is committed.
 func (r *Receipt) Committed() bool { return r.First == committed }
 
 // Name names a forwarded write in the whole ring.

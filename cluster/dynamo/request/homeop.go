@@ -41,10 +41,10 @@ func (r *Call) HomeOp() *HomeOp {
 	return o
 }
 
-// Needs implements Operation.
+// Needs implements Op.
 func (o *HomeOp) Needs() Needs { return Needs{Bytes: len(o.Body), Forward: o, Recovery: o.Recovery} }
 
-// Outcome implements Operation.
+// Outcome implements Op.
 func (*HomeOp) Outcome() Outcome { return Outcome{} }
 
 // Reads implements Op.

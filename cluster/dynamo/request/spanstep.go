@@ -25,10 +25,10 @@ type SpanStep struct {
 
 var _ Op = (*SpanStep)(nil)
 
-// Needs implements Operation.
+// Needs implements Op.
 func (s *SpanStep) Needs() Needs { return Needs{Bytes: s.Bytes(), Forward: s} }
 
-// Outcome implements Operation.
+// Outcome implements Op.
 func (*SpanStep) Outcome() Outcome { return Outcome{} }
 
 // SpanStep returns the step of a request; nil if it is another operation.

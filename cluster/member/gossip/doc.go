@@ -34,7 +34,7 @@
 //	rack, dc:              each  n u8 | text
 //	reserved:              n u8 (at most 2) | n x u32                 sent empty, and skipped
 //	unheard:               n u8 (at most 16) | n x node u64           up in memberlist, but the sender cannot talk to them
-//	lineage u64                                                       absent from older versions: none
+//	lineage u64                                                       may be absent: none
 //	one-slot databases u16                                            the same
 //	name, version:         each  n u8 | text                          the same; these three fields end where the space ends
 //	admin:                       an address as above

@@ -215,7 +215,7 @@ func (s *evidence) receipt() (latest *receipt.Receipt) {
 		if a.verdict != receipt.Found {
 			continue
 		}
-		// Release 0.4 claims too many stamps for some writes, so the receipt with fewer stamps wins a tie.
+		// A write can reach one replica alone and another with later writes. The receipt that claims fewer stamps is the safe choice.
 		if r := &a.receipt; latest == nil || r.Last > latest.Last || r.Last == latest.Last && r.First > latest.First {
 			latest = r
 		}

@@ -77,7 +77,7 @@ func (q *Queues) Add(p *Place) bool {
 	return true
 }
 
-// removeEarlier removes the place in which the same waiter was woken before. An older node asks under a new ID each time.
+// removeEarlier removes the place in which the same waiter was woken before. A waiter keeps one place, even if it asks under a new ID.
 func (q *Queues) removeEarlier(p *Place) {
 	all := q.byName[p.Queues[0]]
 	i := slices.IndexFunc(all, func(o *Place) bool {

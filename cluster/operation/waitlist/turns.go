@@ -274,8 +274,8 @@ func (q *Queues) takeYield(from object.NodeID, h wire.Header, queue []byte) {
 	q.serve(string(queue), func() { q.asks.Reply(from, h, wire.StatusOK, nil) })
 }
 
-// sendRest notifies a primary that the waiter with a question has ended its look. The question's ID is in the body: an older node answers
-// under the ID of the header, and that answer would wake the waiter.
+// sendRest notifies a primary that the waiter with a question has ended its look. The question's ID is in the body, since an answer
+// under that ID would wake the waiter.
 func (q *Queues) sendRest(primary object.NodeID, question uint64) {
 	q.asks.Send(primary, 0, ask.WaitRest, binary.BigEndian.AppendUint64(nil, question), 0)
 }

@@ -39,7 +39,7 @@ const (
 	idleAfter = 1000 * timing.Millisecond
 )
 
-// LatenessOptions connect a Detector to its node. No function may block.
+// LatenessOptions connect a Lateness to its node. No function may block.
 type LatenessOptions struct {
 	// NeedTick asks for a call of Tick as soon as possible.
 	NeedTick func()
@@ -83,7 +83,7 @@ type peer struct {
 	replies  atomic.Uint64 // changes with each read that has a reply
 	handling atomic.Int32  // reads that this node is handling. Further replies wait behind them
 
-	// Guarded by Detector.mu:
+	// Guarded by Lateness.mu:
 	seen       uint64      // replies, at the latest tick
 	answeredAt timing.Time // the latest tick that has seen a reply
 	since      timing.Time // the start of the present silence; 0: it owes nothing
@@ -183,10 +183,10 @@ func (d *Lateness) Overdue(id object.NodeID) bool {
 	return late != nil && slices.Contains(*late, verdict{id, true})
 }
 
-// Prompt implements local.Options.Forwards.
+// Prompt reports whether forwarded writes may have the short limit. It is false for a while after any such write has missed its limit.
 func (d *Lateness) Prompt() bool { return !d.delayed.Load() && !d.expired.Load() }
 
-// Expired implements local.Options.Forwards.
+// Expired records that a forwarded write with the short limit has failed at its primary.
 func (d *Lateness) Expired() { d.expired.Store(true) }
 
 // Verdicts returns how often a peer has become overdue.
