@@ -201,7 +201,7 @@ func (o *sampling) pick(k *object.KeyState, count int64, random uint64, m *objec
 	n, seen := max(count, -count), make(map[string]bool)
 	for _, sub := range o.sample.Subs {
 		if value, lives := k.Element(sub); lives && !seen[string(sub)] && int64(len(picked)) < n {
-			picked, seen[string(sub)] = append(picked, command.Element{sub[1:], value}), count > 0
+			picked, seen[string(sub)] = append(picked, command.Element{Name: sub[1:], Value: value}), count > 0
 		}
 	}
 	if int64(len(picked)) == n {
