@@ -197,7 +197,7 @@ func (e *evaluation) compare(expect func(want *object.Mutation) resp.Value) {
 }
 
 func (e *evaluation) mustReply(want resp.Value) {
-	*e.op.w.totals.ofCheck(checkCommand)++
+	e.op.w.totals.Checks[checkCommand]++
 	if !sameReply(e.reply, want) {
 		e.fail("replies %.200q, not %.200q", e.reply.AppendTo(nil, 3), want.AppendTo(nil, 3))
 	}

@@ -167,7 +167,7 @@ func (o *op) TakeReply(b []byte) {
 		return
 	}
 	sent := &o.w.replies[i]
-	*o.w.totals.ofCheck(checkForward)++
+	o.w.totals.Checks[checkForward]++
 	if text := reply.AppendTo(nil, 3); sent.rec != o.rec || !bytes.Equal(text, sent.text) {
 		o.w.fail("I66 forward", o.rec.commands[0].key, "the reply %.200q to #%d arrives as %.200q: %v", sent.text, sent.rec.id, text, o.rec)
 	}

@@ -230,7 +230,7 @@ func (l editLog) answered(w *world, rec *record) {
 		if !e.rec.mustLast(w) || !e.rec.results[0].applied || e.rec.results[0].edit != int64(i) {
 			continue
 		}
-		*w.totals.ofCheck(checkDocument)++
+		w.totals.Checks[checkDocument]++
 		for _, path := range paths {
 			if older := &l[shown[path]]; strings.HasPrefix(path, e.path) && older.at < e.at {
 				w.fail("I60 document", key, "member %q of #%d has outlived %v", path, older.rec.id, e.rec)

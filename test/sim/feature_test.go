@@ -12,19 +12,19 @@ func effectOf(f feature, t *Totals) uint64 {
 	c := &t.Core
 	return [featureCount]uint64{
 		featurePlain: c.Conflicts, featureBatches: c.Batched, featureSpans: t.Spans[succeeded], featureMixed: t.effects[mixedSpans],
-		featureHomes: t.homes[homeAnswered], featureFlush: t.ofVerb(verbFlush).Applied, featureScripts: t.ofVerb(verbNone).Outcomes[succeeded],
+		featureHomes: t.homes[homeAnswered], featureFlush: t.Verbs[verbFlush].Applied, featureScripts: t.Verbs[verbNone].Outcomes[succeeded],
 		featureTallies: t.Checks[checkFields], featureWorkers: t.Checks[checkRanks], featureStream: t.Checks[checkEntries],
-		featureDocument: *t.ofCheck(checkDocument), featureFilter: *t.ofCheck(checkFilter), featureBackups: t.Checks[checkBackup],
+		featureDocument: t.Checks[checkDocument], featureFilter: t.Checks[checkFilter], featureBackups: t.Checks[checkBackup],
 		featureAudits: t.effects[auditsBegun], featureNearest: t.effects[purgesOfParticipants], featureChanges: t.Finished,
 		featureLabels: t.effects[relabellings], featureSick: t.effects[sickened], featureLosses: t.NodesLost, featureDuels: t.Ambushes,
-		featureStreaks: t.slotSteps[wire.SlotPropose], featureRoster: *t.ofCheck(checkType),
+		featureStreaks: t.slotSteps[wire.SlotPropose], featureRoster: t.Checks[checkType],
 		featureLazy: t.BatchesLost, featurePower: min(t.effects[powerCuts], t.audits, t.BatchesLost),
 		featureDisks: min(t.effects[refetched], t.effects[reserved]), featureTier: t.effects[failedReads],
 		featureRecovery: min(t.Faults[faultDuel], t.once), featureStaged: t.PartitionsMoved, featureBury: min(t.Faults[faultBury], c.RoundsForgot),
 		featureHandBack: t.effects[handBacks], featureRollBack: t.effects[oldDisks], featureParticipants: t.effects[purgesOfParticipants],
 		featureLate: t.effects[judgedLate], featureHiccups: t.effects[hiccups],
 		featureClocks: min(t.effects[erasEntered], t.effects[leadsChecked]), featurePipelines: t.effects[sharedSpans],
-		featureFeed: *t.ofCheck(checkFed),
+		featureFeed: t.Checks[checkFed],
 	}[f]
 }
 

@@ -398,7 +398,7 @@ func (n *node) checkDrained() {
 	if n.outbox == nil {
 		return
 	}
-	*n.w.totals.ofCheck(checkDrained)++
+	n.w.totals.Checks[checkDrained]++
 	if text := n.firstRecord(); text != "" {
 		n.w.fail("I84 drained", -1, "node %d still stores the %s", n.index, text)
 	}

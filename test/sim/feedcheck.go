@@ -189,7 +189,7 @@ func (l *feedLog) checkOrder(last *feedPosition, next feedPosition) {
 	if p := l.w.plan; p.profile != ProfileCalm && (!p.onlyHiccups || !p.isStrict(next.rec)) {
 		return
 	}
-	*l.w.totals.ofCheck(checkFeedOrder)++
+	l.w.totals.Checks[checkFeedOrder]++
 	if last.rec != nil && (next.stream != last.stream || next.at.HLC <= last.at.HLC || next.stamp <= last.stamp) {
 		l.w.fail("I82 sequence", next.command().key, "the event %v of %v follows the event %v of %v", next.stamp, next.rec, last.stamp, last.rec)
 	}
@@ -202,7 +202,7 @@ func (l *feedLog) checkShown(t touch, shown map[change]bool) {
 	if c.verb.reads() || !w.plan.covers(t) {
 		return
 	}
-	*w.totals.ofCheck(checkPhantom) += b2u(rec.outcome == refused || len(rec.evaluations) > 1)
+	w.totals.Checks[checkPhantom] += b2u(rec.outcome == refused || len(rec.evaluations) > 1)
 	if rec.outcome != succeeded || !rec.results[t.i].applied || !l.synced(c) {
 		return
 	}
@@ -217,7 +217,7 @@ func (l *feedLog) checkShown(t touch, shown map[change]bool) {
 		w.totals.effects[excusedEvents] += b2u(kind != writeWeak && !shown[t.answered()])
 		return
 	}
-	*w.totals.ofCheck(checkFed)++
+	w.totals.Checks[checkFed]++
 	w.totals.fed[kind]++
 	if !shown[t.answered()] {
 		w.fail("I80 fed", c.key, "the feed lacks an acknowledged write (%v): %v", kind, rec)
@@ -251,7 +251,7 @@ func (l *feedLog) checkSpread(changes []change) {
 		for _, n := range w.replicasOf(key) {
 			holders += int(b2u(n.hasReached(key, c.at.HLC) || n.hasEntry(key, c.at)))
 		}
-		*w.totals.ofCheck(checkEarly)++
+		w.totals.Checks[checkEarly]++
 		if holders < w.majority(key) && !w.alone { // a standalone node keeps no tombstones
 			w.fail("I83 early", key, "the event of %v is delivered while %d replicas have the write:\n%s", c.rec, holders, w.replicas(key))
 		}

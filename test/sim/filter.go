@@ -132,7 +132,7 @@ func (l filterLog) answered(w *world, rec *record) {
 		if !t.rec.mustLast(w) || t.rec.results[0].stamp.HLC <= cleared {
 			continue
 		}
-		*w.totals.ofCheck(checkFilter)++
+		w.totals.Checks[checkFilter]++
 		if !members[c.n] {
 			w.fail("I61 filter", key, "item %d is absent: %v", c.n, t.rec)
 		}

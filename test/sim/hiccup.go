@@ -92,7 +92,7 @@ func (w *world) checkUnharmed(rec *record) {
 	if !w.plan.onlyHiccups || !rec.byDefault() || plain && !w.plan.isStrict(rec) || rec.commands[0].verb.sweeps() {
 		return
 	}
-	*w.totals.ofCheck(checkUnharmed)++
+	w.totals.Checks[checkUnharmed]++
 	if rec.err != nil && !errors.Is(rec.err, span.ErrAlone) {
 		w.fail("I68 hiccup", rec.commands[0].key, "nodes have only paused or seemed late, yet %v", rec)
 	}

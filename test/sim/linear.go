@@ -58,7 +58,7 @@ func (w *world) checkLinear(key int) {
 	l.done = make([]byte, (len(l.ops)+7)/8)
 	if l.search(model{}) {
 		w.totals.Checks[checkLinear]++
-		*w.totals.ofCheck(checkStrict) += b2u(l.class == classStrict)
+		w.totals.Checks[checkStrict] += b2u(l.class == classStrict)
 		return
 	}
 	if l.steps >= maxLinear {

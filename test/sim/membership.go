@@ -199,7 +199,7 @@ func (n *node) act(rd epoch.Ready) {
 	}
 	for _, o := range rd.Outcomes {
 		w.trace.line(w.now, n.index, onOutcome, [3]uint64{o.ID, uint64(o.Kind), uint64(o.Code)}, func() string { return o.Code.String() + " " + o.Text })
-		w.totals.countOutcome(o.Code)
+		w.totals.Outcomes[o.Code]++
 		then, ok := n.asked[o.ID]
 		if !ok {
 			w.fail("I18 epochs", -1, "node %d: command %d has an outcome twice, or was not given", n.index, o.ID)

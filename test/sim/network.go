@@ -58,7 +58,7 @@ func (n *node) send(to object.NodeID, m wire.Message) {
 func (w *world) send(from *node, e local.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
-	w.totals.countMessage(kind)
+	w.totals.Messages[kind]++
 	from.trail.Sent(e.To, e.Message)
 	parties{w: w}.checkPurge(e.Message)
 	lost := w.burial.watch(w, from, e.Message) || w.vote.intercepts(from, to, e.Message)

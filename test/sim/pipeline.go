@@ -213,7 +213,7 @@ func (p *pipeline) checkOrder() {
 			if later.rec == nil || later.rec.outcome == refused {
 				continue
 			}
-			*w.totals.ofCheck(checkPipeline)++
+			w.totals.Checks[checkPipeline]++
 			if earlier.rec == later.rec {
 				p.checkShared(&p.commands[i], &p.commands[j])
 			} else if later.rec.invoked < earlier.rec.finished && !p.mayOverlap(p.commands[i:j+1]) {

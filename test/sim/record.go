@@ -236,7 +236,7 @@ func (w *world) evaluated(o *op) {
 			continue
 		}
 		changed = true
-		w.totals.ofVerb(rec.commands[i].verb).Applied++
+		w.totals.Verbs[rec.commands[i].verb].Applied++
 		rec.gone[i] = append(rec.gone[i], res.gone...)
 		if at := max(res.at, res.until); at != 0 {
 			rec.ends[i] = append(rec.ends[i], at)
@@ -316,7 +316,7 @@ func (w *world) conclude(rec *record, err error, results []result) {
 	}
 	w.trace.line(w.now, rec.node, onAnswer, [3]uint64{uint64(rec.id), uint64(rec.outcome), 0}, rec.String)
 	for i := range rec.commands {
-		w.totals.ofVerb(rec.commands[i].verb).Outcomes[rec.outcome]++
+		w.totals.Verbs[rec.commands[i].verb].Outcomes[rec.outcome]++
 		if err == nil {
 			w.trace.mixBytes(results[i].saw.text)
 			w.trace.mix(uint64(results[i].saw.number) ^ uint64(results[i].stamp.HLC))

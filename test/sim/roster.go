@@ -119,7 +119,7 @@ func runRoster(c *command, res *result, k *object.KeyState, m *object.Mutation) 
 // A count lies between the numbers of these elements.
 func (w *world) checkRoster(rec *record) {
 	key, saw := rec.commands[0].key, rec.results[0].keyType
-	*w.totals.ofCheck(checkType)++
+	w.totals.Checks[checkType]++
 	explained, least, most := saw == object.TypeNone, 0, 0
 	for _, t := range w.keys[key].touched {
 		if t.rec == rec || t.command().verb != verbEnrol || t.rec.outcome == refused {

@@ -58,7 +58,7 @@ func wantAllEffects(t *testing.T, results []Result) {
 	if idle := (1<<featureCount - 1) &^ worked; idle != 0 {
 		t.Errorf("never drawn, or without effect: %v", idle)
 	}
-	for i, count := range all.allChecks() {
+	for i, count := range all.Checks {
 		if count == 0 && check(i) != checkUndecided {
 			t.Errorf("%s was never checked", checkNames[i])
 		}
@@ -74,7 +74,7 @@ func wantAllEffects(t *testing.T, results []Result) {
 		}
 	}
 	for v := range verbs {
-		if all.ofVerb(verb(v)).Outcomes[succeeded] == 0 {
+		if all.Verbs[v].Outcomes[succeeded] == 0 {
 			t.Errorf("no %v succeeded", verb(v))
 		}
 	}
@@ -169,7 +169,7 @@ func firstDifference(a, b []byte) int {
 func TestProfiles(t *testing.T) {
 	r := mustHold(t, 3, Config{Profile: ProfileCalm})
 	for v := range verbs {
-		if o := r.Totals.ofVerb(verb(v)).Outcomes; o[refused]+o[unknown] > 0 {
+		if o := r.Totals.Verbs[v].Outcomes; o[refused]+o[unknown] > 0 {
 			t.Errorf("%v: %v", verb(v), o)
 		}
 	}

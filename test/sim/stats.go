@@ -114,7 +114,7 @@ var effectNames = [effects]string{
 	"repeated events", "events lost with a majority of outboxes", "peers judged late", "hiccups",
 }
 
-type verbTotals = struct {
+type verbTotals struct {
 	Outcomes [4]uint64 // by outcome
 	Applied  uint64    // evaluations that changed something
 }
@@ -123,11 +123,10 @@ type verbTotals = struct {
 type Totals struct {
 	Runs     uint64
 	Profiles [4]uint64
-	Verbs    [verbJSONSet]verbTotals             // its length is part of the public API: see ofVerb
-	Messages [wire.KindRemind + 1]uint64         // by kind, for the kinds of commit 010f5807
-	messages [wire.KindMultiStepReply + 1]uint64 // by kind, for all kinds
+	Verbs    [verbs]verbTotals
+	Messages [wire.KindMultiStepReply + 1]uint64 // by kind
 	Lost     uint64
-	Faults   [faultSick]uint64 // its length is part of the public API, so later faults have their own fields
+	Faults   [faultSick]uint64 // the later faults count as effects
 	Crashes  uint64
 	Views    uint64 // changes of mind of failure detectors
 	Drifts   uint64 // messages refused because a clock was too far ahead
@@ -155,48 +154,24 @@ type Totals struct {
 	RingTotals
 
 	Core   local.Stats
-	Checks [checkDocument]uint64 // its length is part of the public API: see ofCheck
-
-	laterVerbs  [verbs - verbJSONSet]verbTotals
-	laterChecks [checks - checkDocument]uint64
+	Checks [checks]uint64
 
 	Events uint64
 	Lines  uint64 // of trace
 	Time   Time   // virtual
 }
 
-// ofVerb returns the totals of any verb.
-func (t *Totals) ofVerb(v verb) *verbTotals {
-	if int(v) < len(t.Verbs) {
-		return &t.Verbs[v]
-	}
-	return &t.laterVerbs[int(v)-len(t.Verbs)]
-}
-
-// ofCheck returns the count of any check.
-func (t *Totals) ofCheck(c check) *uint64 {
-	if int(c) < len(t.Checks) {
-		return &t.Checks[c]
-	}
-	return &t.laterChecks[int(c)-len(t.Checks)]
-}
-
-// allChecks returns the counts of all checks, in the order of checkNames.
-func (t *Totals) allChecks() []uint64 { return append(t.Checks[:], t.laterChecks[:]...) }
-
 // Add adds the totals of another run.
 func (t *Totals) Add(o *Totals) {
 	t.Runs += o.Runs
 	addAll(t.Profiles[:], o.Profiles[:])
 	for v := range verb(verbs) {
-		addAll(t.ofVerb(v).Outcomes[:], o.ofVerb(v).Outcomes[:])
-		t.ofVerb(v).Applied += o.ofVerb(v).Applied
+		addAll(t.Verbs[v].Outcomes[:], o.Verbs[v].Outcomes[:])
+		t.Verbs[v].Applied += o.Verbs[v].Applied
 	}
 	addAll(t.Messages[:], o.Messages[:])
-	addAll(t.messages[:], o.messages[:])
 	addAll(t.Faults[:], o.Faults[:])
 	addAll(t.Checks[:], o.Checks[:])
-	addAll(t.laterChecks[:], o.laterChecks[:])
 	t.Lost += o.Lost
 	t.Views += o.Views
 	t.Crashes += o.Crashes
@@ -258,7 +233,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	p.line("%-14s %9s %9s %9s %9s", "operations", "ok", "refused", "unknown", "changed")
 	var sum [5]uint64
 	for v := range verb(verbs) {
-		o := t.ofVerb(v)
+		o := t.Verbs[v]
 		p.line("  %-12s %9d %9d %9d %9d", v, o.Outcomes[succeeded], o.Outcomes[refused], o.Outcomes[unknown], o.Applied)
 		addAll(sum[:4], o.Outcomes[:])
 		sum[4] += o.Applied
@@ -276,7 +251,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 		if k == wire.KindAsk || k == wire.KindAnswer || k == wire.KindNotice {
 			continue
 		}
-		p.text(" %v %d", k, t.messages[k])
+		p.text(" %v %d", k, t.Messages[k])
 	}
 	p.line("")
 	p.line("multi-steps   locked %d, compared %d, checked %d, proposed %d, voted %d, applied %d", t.slotSteps[wire.SlotLock], t.slotSteps[wire.SlotCompare],
@@ -294,7 +269,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	t.writeRecovery(&p)
 	t.writeRing(&p)
 	p.text("checks       ")
-	for i, n := range t.allChecks() {
+	for i, n := range t.Checks {
 		p.text(" %s %d,", checkNames[i], n)
 	}
 	p.line(" I42 once %d I44 ledger %d I62 overwrite %d", t.once, t.audits, t.contended)
@@ -341,23 +316,6 @@ func (p *printer) text(format string, args ...any) {
 
 func (p *printer) line(format string, args ...any) { p.text(format+"\n", args...) }
 
-func (t *Totals) countMessage(kind wire.Kind) {
-	t.messages[kind]++
-	if int(kind) < len(t.Messages) {
-		t.Messages[kind]++
-	}
-}
-
-// codes is how many ways there are for a command to end. Later codes count as refusals, because the public array keeps its length.
-const codes = int(epoch.CodeElsewhere) + 1
-
-func (t *RingTotals) countOutcome(c epoch.Code) {
-	if int(c) >= codes {
-		c = epoch.CodeRefused
-	}
-	t.Outcomes[c]++
-}
-
 // RingTotals are quantities of rings that change.
 type RingTotals struct {
 	Epochs, Begun, Finished, Aborted uint64 // plans
@@ -368,7 +326,7 @@ type RingTotals struct {
 	Moves                            uint64 // steps
 	Parked                           uint64 // requests of newer epochs
 	Interrupted                      [moments]uint64
-	Outcomes                         [codes]uint64
+	Outcomes                         [epoch.CodeDead + 1]uint64
 }
 
 func (t *RingTotals) add(o *RingTotals) {

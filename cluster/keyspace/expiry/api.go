@@ -7,8 +7,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Expirer is the part of a Sweeper that the server uses: counters, notifications and the delay of writers. Package cluster exports the
-// type, so each exported method is public API.
+// Expirer is the part of a Sweeper that the server uses: counters, notifications and the delay of writers.
 type Expirer struct {
 	levels *Levels
 	delays *Delays

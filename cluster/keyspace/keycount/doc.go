@@ -1,7 +1,6 @@
 // Package keycount keeps a node's key counts and expiry index in step with its rows. DBSIZE, INFO and maxmemory read the counts.
 //
-// Package inventory is the pure part: it derives the counts and index entries of one partition, as side rows. It is no subfolder,
-// because the public API of package dynamo names its types. This package drives it:
+// Package inventory is the pure part: it derives the counts and index entries of one partition, as side rows. This package drives it:
 //
 //	file        subject
 //	counter.go  adds the side rows to each batch, and publishes the new counts in a keyspace.Counts
