@@ -22,7 +22,7 @@ type text struct {
 	crlf  bool     // lines ended as on Windows
 }
 
-// readText reads a file that is UTF-8, or UTF-16 with a byte-order mark.
+// readText reads a file that is UTF-8, or UTF-16 with a byte order mark.
 func readText(file string) (text, error) {
 	t, err := decodeFile(file)
 	if err != nil {
@@ -36,7 +36,7 @@ func readText(file string) (text, error) {
 	return t, nil
 }
 
-// ReadLines returns the lines of a configuration file of another program, without their ends and without a byte-order mark. UTF-16
+// ReadLines returns the lines of a configuration file of another program, without their ends and without a byte order mark. UTF-16
 // with a mark becomes UTF-8. The bytes of any other encoding stay as they are.
 func ReadLines(file string) ([]string, error) {
 	t, err := decodeFile(file)
@@ -61,7 +61,7 @@ func decodeFile(file string) (text, error) {
 		return text{}, fmt.Errorf("configuration file %s: %w", file, err)
 	}
 	if strings.ContainsRune(whole, 0) {
-		return text{}, fmt.Errorf("configuration file %s: not text: it has zero bytes, like a binary file or UTF-16 without a byte-order mark. "+
+		return text{}, fmt.Errorf("configuration file %s: not text: it has zero bytes, like a binary file or UTF-16 without a byte order mark. "+
 			"Save the settings as UTF-8", file)
 	}
 	t := text{file: filepath.Base(file), crlf: strings.Contains(whole, "\r\n")}

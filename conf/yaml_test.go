@@ -85,7 +85,7 @@ func TestEncodingsOfAFile(t *testing.T) {
 		return string(b)
 	}
 	for name, content := range map[string]string{
-		"byte-order mark": "\ufeff" + text, "CRLF": strings.ReplaceAll(text, "\n", "\r\n"), "CR": strings.ReplaceAll(text, "\n", "\r"),
+		"byte order mark": "\ufeff" + text, "CRLF": strings.ReplaceAll(text, "\n", "\r\n"), "CR": strings.ReplaceAll(text, "\n", "\r"),
 		"UTF-16 LE": utf16With(binary.LittleEndian, "\ufeff"+text), "UTF-16 BE": utf16With(binary.BigEndian, "\ufeff"+text),
 	} {
 		l, err := Load(nil, fileWith(t, content), nil)
@@ -95,7 +95,7 @@ func TestEncodingsOfAFile(t *testing.T) {
 	}
 	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
 		_, err := Load(nil, fileWith(t, utf16With(order, text)), nil)
-		if err == nil || !strings.Contains(err.Error(), "UTF-16 without a byte-order mark") {
+		if err == nil || !strings.Contains(err.Error(), "UTF-16 without a byte order mark") {
 			t.Errorf("%v without a mark: %v", order, err)
 		}
 	}

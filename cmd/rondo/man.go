@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -8,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
+
+	"github.com/rondokv/rondo/cmd/rondo/help"
 )
 
 // newMan makes the command that writes the man pages of the packages.
@@ -33,18 +37,22 @@ func prepareForMan(cmd *cobra.Command) {
 	markup, indented := regexp.MustCompile("[\\\\`*_<>\\[\\]&~]"), regexp.MustCompile(`(?m)(^[ \t].*\n?)+|.+`)
 	escape := func(text string) string { return markup.ReplaceAllString(text, `\$0`) }
 	cmd.DisableAutoGenTag = true
-	cmd.Use, cmd.Short = escape(cmd.Use), escape(cmd.Short)
-	cmd.Long = indented.ReplaceAllStringFunc(cmd.Long, func(lines string) string {
+	cmd.Long = indented.ReplaceAllStringFunc(cmp.Or(cmd.Long, cmd.Short), func(lines string) string {
 		if lines[0] == ' ' || lines[0] == '\t' {
 			return "\n```\n" + strings.TrimSuffix(lines, "\n") + "\n```\n"
 		}
 		return escape(lines)
 	})
+	cmd.Use, cmd.Short = escape(cmd.Use), escape(cmd.Short)
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		_, usage := pflag.UnquoteUsage(f)
-		f.Usage, f.DefValue = escape(usage), escape(f.DefValue)
+		// Package doc prints the default after the flag's name, so --insecure[=no] would read as the value of the bare flag.
+		value, _ := pflag.UnquoteUsage(f)
+		f.Usage, f.DefValue = escape(help.FlagText(f)), escape(cmp.Or(strings.TrimSuffix(value, "Array"), "true|false"))
 	})
 	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			cmd.Long += fmt.Sprintf("\n\n**%s**\n: %s", sub.Name(), escape(sub.Short))
+		}
 		prepareForMan(sub)
 	}
 }

@@ -41,6 +41,11 @@ func TestManPagesCoverTheHelp(t *testing.T) {
 		}
 	}
 	check("rondo")
+	for file, want := range map[string]string{"rondo-server.1": `\fB--insecure\fP[=yes|no]`, "rondo.1": "Run a node"} {
+		if page, err := os.ReadFile(filepath.Join(dir, file)); err != nil || !strings.Contains(string(page), want) {
+			t.Errorf("%s lacks %q (%v)", file, want, err)
+		}
+	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != pages {
 		t.Errorf("%d pages for %d commands (%v)", len(files), pages, err)
 	}

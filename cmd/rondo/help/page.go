@@ -124,7 +124,7 @@ func flagRows(cmd *cobra.Command) (rows []row, notes []string) {
 			notes = append(notes, note)
 		default:
 			title := cmp.Or(annotation(f, titleKey), titles[0])
-			titles, rows = append(titles, title), append(rows, row{title, flagName(f), flagText(f)})
+			titles, rows = append(titles, title), append(rows, row{title, flagName(f), FlagText(f)})
 		}
 	})
 	slices.SortStableFunc(rows, func(a, b row) int { return slices.Index(titles, a.title) - slices.Index(titles, b.title) })
@@ -147,8 +147,8 @@ func flagName(f *pflag.Flag) string {
 	}
 }
 
-// flagText describes a flag and its default.
-func flagText(f *pflag.Flag) string {
+// FlagText describes a flag and its default.
+func FlagText(f *pflag.Flag) string {
 	_, text := pflag.UnquoteUsage(f)
 	if slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
 		return text
