@@ -57,6 +57,15 @@ func (n *Node) passOver(id object.NodeID) {
 	})
 }
 
+func (n *Node) isOverdue(id object.NodeID) bool { return n.lateness != nil && n.lateness.Overdue(id) }
+
+// suspect has a peer judged, although it owes no reply to a request.
+func (n *Node) suspect(id object.NodeID) {
+	if n.lateness != nil {
+		n.lateness.Expect(id)
+	}
+}
+
 // Lateness returns how often this node has found the answers of a peer overdue. It takes no lock.
 func (n *Node) Lateness() uint64 {
 	if n.lateness == nil {

@@ -185,6 +185,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.pubsub = pubsub.New(pubsub.Options{
 		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout, CommonLevel: v.CommonLevel,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
+		Near: v.Near, Overdue: n.isOverdue, Suspect: n.suspect,
 	})
 	n.watchLateness(o)
 	n.replica = newSlotReplica(ctx, n, o.Sizes)

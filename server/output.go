@@ -40,6 +40,8 @@ type replyWriter struct {
 	// announcing are the subscriptions that other nodes may not know yet. Nothing is written before they do, and only commands that subscribe
 	// or unsubscribe may run. So the subscriptions of a pipeline share one round trip.
 	announcing []*pubsub.Told
+	// published is executor.Executor.Published. Nothing is written before it is confirmed, so a pipeline waits once.
+	published *pubsub.Delivery
 }
 
 func (w *replyWriter) awaitSubscriptions() {
@@ -154,6 +156,9 @@ func (w *replyWriter) write(b []byte) {
 	}
 	if w.announcing != nil {
 		w.awaitSubscriptions()
+	}
+	if w.published.Pending() {
+		w.published.Await()
 	}
 	if w.box.Hold() {
 		defer w.box.Release()

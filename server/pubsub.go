@@ -13,12 +13,12 @@ import (
 
 func pubsubRows() []row {
 	return []row{
-		{name: "subscribe", run: subscribeCommand, pushes: true},
-		{name: "psubscribe", run: subscribeCommand, pushes: true},
-		{name: "ssubscribe", run: subscribeCommand, pushes: true},
-		{name: "unsubscribe", run: unsubscribeCommand, pushes: true},
-		{name: "punsubscribe", run: unsubscribeCommand, pushes: true},
-		{name: "sunsubscribe", run: unsubscribeCommand, pushes: true},
+		{name: "subscribe", run: subscribeCommand, pushes: true, prepares: true},
+		{name: "psubscribe", run: subscribeCommand, pushes: true, prepares: true},
+		{name: "ssubscribe", run: subscribeCommand, pushes: true, prepares: true},
+		{name: "unsubscribe", run: unsubscribeCommand, pushes: true, prepares: true},
+		{name: "punsubscribe", run: unsubscribeCommand, pushes: true, prepares: true},
+		{name: "sunsubscribe", run: unsubscribeCommand, pushes: true, prepares: true},
 
 		{name: "publish", run: publishCommand},
 		{name: "spublish", run: publishCommand},
@@ -103,17 +103,30 @@ func (s *session) stopListening() {
 	}
 }
 
-// publishCommand is PUBLISH and SPUBLISH. On the cluster port the reply counts the subscribers of this node, so that a client which asks all
-// nodes can add them up, on the forwarding port those of the ring.
+// publishCommand is PUBLISH and SPUBLISH. Its reply leaves once the subscribers' nodes have the message.
 func publishCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
+	if to := s.preparePublish(c, args); to != "" {
+		return to.Value()
+	}
 	m := pubsub.Message{Topic: push.TopicOf(c), Name: args[1], Payload: args[2]}
-	if m.Topic == pubsub.Shard {
-		if to := s.redirect(command.Slot(args[1]), false); to != "" {
-			return to.Value()
-		}
+	return s.publishReply(s.srv.hub.Publish(&m, &s.exec.Published))
+}
+
+// preparePublish redirects an SPUBLISH, or else learns all subscribers of its channel.
+func (s *session) preparePublish(c *resp.Command, args [][]byte) resp.Error {
+	if push.TopicOf(c) != pubsub.Shard {
+		return ""
+	}
+	to := s.redirect(command.Slot(args[1]), false)
+	if to == "" {
 		s.srv.hub.Follow(c, args, push.Reach{All: s.mode == plainMode}).Wait()
 	}
-	own, others := s.srv.hub.Publish(&m)
+	return to
+}
+
+// publishReply counts the subscribers of a message. On the cluster port it counts those of this node, so that a client which asks all nodes
+// can add them up.
+func (s *session) publishReply(own, others int) resp.Value {
 	if s.mode == clusterMode {
 		others = 0
 	}

@@ -35,9 +35,6 @@ func (s *Server) scriptServices() command.Services {
 		SkipClock:  s.node.SkipClock,
 		TracksUses: s.node.Evictor().Tracking,
 		Prepare:    s.followForScript,
-		Publish: func(shard bool, channel, payload []byte) {
-			s.hub.Publish(&pubsub.Message{Topic: topic(shard), Name: channel, Payload: payload})
-		},
 		Receivers: func(m *command.Message, client command.Options) int {
 			return s.receivers(&pubsub.Message{Topic: topic(m.Shard), Name: m.Channel}, client)
 		},

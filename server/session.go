@@ -143,6 +143,7 @@ func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	s.setProto(2)
 	s.tx.publish()
 	s.exec = executor.New(srv.executors, c, f == clusterMode)
+	s.out.published = &s.exec.Published
 	s.exec.Levels.SetPolicy(srv.policy.Load())
 	s.logOut()
 	return s

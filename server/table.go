@@ -18,6 +18,10 @@ type row struct {
 	// free: the command may run before the earlier commands of its batch are answered, and does not change how replies are sent.
 	// So the operations around it share one wait.
 	free bool
+	// prepares: the command may change how later commands on keys run, or who gets their messages. See execution.
+	prepares bool
+	// allKeys: the command lists, counts or deletes all keys, and a script can run it.
+	allKeys bool
 	// inMulti: the command runs at once within MULTI instead of being queued.
 	inMulti bool
 	// at: the arguments from the third on are another command, which is to run.
@@ -73,8 +77,8 @@ func connectionRows() []row {
 		{name: "readwrite", run: onRing(readOnlyCommand), free: true},
 		{name: "asking", run: onRing(askingCommand), free: true},
 
-		{name: "auth", run: authCommand},
-		{name: "hello", run: helloCommand},
+		{name: "auth", run: authCommand, prepares: true},
+		{name: "hello", run: helloCommand, prepares: true},
 		{name: "reset", run: resetCommand, inMulti: true, confined: true},
 		{name: "quit", run: quitCommand, inMulti: true, confined: true},
 
@@ -88,13 +92,13 @@ func connectionRows() []row {
 
 func keyspaceRows() []row {
 	return []row{
-		{name: "scan", run: scanCommand, levels: true},
-		{name: "keys", run: keysCommand, levels: true},
+		{name: "scan", run: scanCommand, allKeys: true, levels: true},
+		{name: "keys", run: keysCommand, allKeys: true, levels: true},
 		{name: "keyinfo", run: keyInfoCommand},
-		{name: "randomkey", run: randomKeyCommand, levels: true},
-		{name: "dbsize", run: dbSizeCommand, levels: true},
-		{name: "flushdb", run: flushDBCommand, levels: true},
-		{name: "flushall", run: flushAllCommand, levels: true},
+		{name: "randomkey", run: randomKeyCommand, allKeys: true, levels: true},
+		{name: "dbsize", run: dbSizeCommand, allKeys: true, levels: true},
+		{name: "flushdb", run: flushDBCommand, allKeys: true, levels: true},
+		{name: "flushall", run: flushAllCommand, allKeys: true, levels: true},
 		{name: "migrate", run: migrateCommand, inMulti: true, levels: true},
 		{name: "replconf", run: replConfCommand},
 		{name: "sync", run: syncCommand, levels: true},
@@ -117,7 +121,7 @@ func adminRows() []row {
 func containerRows() []row {
 	return []row{
 		{name: "acl|cat", run: aclCat},
-		{name: "acl|deluser", run: aclDelUser},
+		{name: "acl|deluser", run: aclDelUser, prepares: true},
 		{name: "acl|dryrun", run: aclDryRun},
 		{name: "acl|genpass", run: aclGenPass},
 		{name: "acl|getuser", run: aclGetUser},
@@ -126,11 +130,11 @@ func containerRows() []row {
 		{name: "acl|load", refused: whyACLFile},
 		{name: "acl|log", run: aclLog},
 		{name: "acl|save", refused: whyACLFile},
-		{name: "acl|setuser", run: aclSetUser},
+		{name: "acl|setuser", run: aclSetUser, prepares: true},
 		{name: "acl|users", run: aclUsers},
 		{name: "acl|whoami", run: aclWhoAmI},
 
-		{name: "client|caching", run: clientCaching},
+		{name: "client|caching", run: clientCaching, prepares: true},
 		{name: "client|capa", run: clientCapa},
 		{name: "client|getname", run: clientGetName},
 		{name: "client|getredir", run: clientGetRedir},
@@ -145,7 +149,7 @@ func containerRows() []row {
 		{name: "client|reply", run: clientReply},
 		{name: "client|setinfo", run: clientSetInfo},
 		{name: "client|setname", run: clientSetName},
-		{name: "client|tracking", run: clientTracking},
+		{name: "client|tracking", run: clientTracking, prepares: true},
 		{name: "client|trackinginfo", run: clientTrackingInfo},
 		{name: "client|unblock", run: clientUnblock},
 		{name: "client|unpause", run: clientUnpause},
@@ -192,9 +196,9 @@ func containerRows() []row {
 		{name: "config|help", run: helpCommand},
 		{name: "config|resetstat", run: configResetStat},
 		{name: "config|rewrite", run: configRewrite},
-		{name: "config|set", run: configSet},
+		{name: "config|set", run: configSet, prepares: true},
 		{name: "config|source", run: configSource},
-		{name: "config|unset", run: configUnset},
+		{name: "config|unset", run: configUnset, prepares: true},
 
 		{name: "json.debug|help", run: helpCommand},
 

@@ -4,11 +4,13 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/executor"
+	"github.com/rondokv/rondo/server/push"
 	"github.com/rondokv/rondo/server/rights"
 )
 
@@ -162,18 +164,19 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return resp.OK()
 }
 
-// execution is one EXEC. The queue is cut into segments. A segment is a run of operations on keys, together with commands between
-// them that neither see nor change keys (PING, SELECT ...), or a single other command (INFO, DBSIZE, FLUSHALL ...).
+// execution is one EXEC. All commands on keys run as one operation, which also compares the watched keys and publishes the messages.
 //
-// The executor runs the operations of a segment. This type checks rights, runs the other commands, and keeps the order of messages.
+//	prepare ──> commands up to the last one that prepares a later command ──> the operation ──> all other commands
+//
+// The executor runs the operation. This type checks rights, and runs the other commands, which neither see nor change keys.
+// See docs/design/transactions.md#server-commands-in-a-multi.
 type execution struct {
 	s      *session
 	queue  []queued
 	tx     executor.Transaction // has the reply to each command
 	rights *rights.Rights       // that the queue was checked against
 
-	inPlace   bool // see publishesInPlace
-	published int  // the messages of the commands before this index are sent or dropped
+	scripted bool // commands such as DBSIZE run as scripts, within the operation
 }
 
 func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
@@ -205,7 +208,7 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if failed { // a Redis Cluster checks the slots first
 		return resp.ErrExecAbort.Value()
 	}
-	if bad := x.checkLinear(); bad != "" {
+	if bad := x.checkPreparations(len(watched) > 0); bad != "" {
 		return bad.Value()
 	}
 	reply := x.run()
@@ -247,12 +250,13 @@ func (x *execution) redirect() resp.Error {
 func (x *execution) prepare(watched []command.Watched, maySplit bool) resp.Error {
 	s, db := x.s, x.s.db
 	x.tx, x.rights = s.exec.NewTransaction(len(x.queue), watched), s.login.Rights()
+	x.scripted = len(watched) > 0 || x.countOnKeys() > 1
 	for i, q := range x.queue {
 		if !s.login.Unrestricted() && x.denies(i, db) {
 			continue
 		}
 		x.tx.Plans[i].DB = db
-		if q.e.onKeys[s.mode].Parse != nil {
+		if x.isOperation(q.e) {
 			bad := x.plan(i)
 			if bad != "" {
 				return bad
@@ -264,9 +268,37 @@ func (x *execution) prepare(watched []command.Watched, maySplit bool) resp.Error
 	return ""
 }
 
+// countOnKeys returns how many of the queued commands may see or change keys.
+func (x *execution) countOnKeys() (n int) {
+	for _, q := range x.queue {
+		if q.e.run == nil || q.e.allKeys {
+			n++
+		}
+	}
+	return n
+}
+
+// isOperation reports whether a command is a part of the transaction's operation. Any other command has a handler.
+func (x *execution) isOperation(e *entry) bool { return e.run == nil || e.allKeys && x.scripted }
+
+// runsItsArguments is the script as which a command on all keys runs.
+const runsItsArguments = "return redis.pcall(unpack(ARGV))"
+
+// asScript returns a command on all keys as a command that runs it from a script.
+func (x *execution) asScript(q queued) queued {
+	name := "eval_ro"
+	if q.e.write {
+		name = "eval"
+	}
+	return queued{x.s.srv.table.named[name], append([][]byte{[]byte(name), []byte(runsItsArguments), []byte("0")}, q.args...)}
+}
+
 // plan plans a command on keys. REQUIRES: its plan has the database.
 func (x *execution) plan(i int) resp.Error {
 	s, q, p := x.s, x.queue[i], &x.tx.Plans[i]
+	if q.e.allKeys {
+		q = x.asScript(q)
+	}
 	bad := x.tx.Plan(i, s.formOf(q.e).invocation(s.mode, q.args, p.DB), s.scriptOptions())
 	if p.Op == nil && p.Keyless == nil && s.mode == clusterMode { // a Redis Cluster checks the slot before the arguments
 		if slot, keyed, _ := s.argsSlot(q.e, q.args); keyed {
@@ -295,7 +327,7 @@ func (x *execution) followRights(from int) {
 	selected := x.s.db
 	for i := from; i < len(x.queue); i++ {
 		q, p, db := x.queue[i], &x.tx.Plans[i], selected
-		if q.e.run == nil { // an operation keeps its planned database, even if the SELECT before it is refused now
+		if x.isOperation(q.e) { // an operation keeps its planned database, even if the SELECT before it is refused now
 			db = p.DB
 		}
 		if p.Refused || x.denies(i, db) {
@@ -312,87 +344,111 @@ func (x *execution) followRights(from int) {
 	}
 }
 
-// lastOperation returns the index of the last command on keys; 0 if there is none.
-func (x *execution) lastOperation() (last int) {
-	for i := range x.queue {
-		if x.tx.Plans[i].OnKeys() {
-			last = i
+// operationEnd returns the index behind the last command that the operation may include; 0 if no command touches a key.
+func (x *execution) operationEnd() (end int) {
+	onKeys := false
+	for i, q := range x.queue {
+		p := &x.tx.Plans[i]
+		onKeys = onKeys || p.OnKeys()
+		if p.OnKeys() || p.Keyless != nil || q.e.cmd.Publishes() {
+			end = i + 1
 		}
 	}
-	return last
-}
-
-// publishesInPlace reports whether each PUBLISH divides the transaction. A standalone node does that to keep Redis's order of these messages,
-// keyspace events and the messages of scripts. Otherwise messages wait until all operations have succeeded.
-func (x *execution) publishesInPlace() bool {
-	return x.s.exec.Topology.Standalone() && !x.tx.Linear() && (x.s.srv.events.Classes() != 0 || x.tx.HasScript())
-}
-
-// checkLinear refuses a transaction at LINEAR if an operation is not in the first segment. Other clients could come between that operation
-// and the earlier ones, or the comparison of the watched keys.
-func (x *execution) checkLinear() resp.Error {
-	if !x.tx.Linear() {
-		return ""
+	if !onKeys {
+		return 0
 	}
-	for _, q := range x.queue[:x.lastOperation()] {
-		if x.divides(q.e) {
-			return resp.ExecAborted("at LINEAR, '" + q.e.cmd.Name + "' must come after all commands on keys")
+	return end
+}
+
+// preparationEnd returns the index behind the last command that must run before the operation.
+func (x *execution) preparationEnd() (end int) {
+	for i, q := range x.queue[:x.operationEnd()] {
+		if q.e.prepares {
+			end = i + 1
 		}
+	}
+	return end
+}
+
+// checkPreparations refuses a transaction with a command that can run neither before the operation nor after it.
+func (x *execution) checkPreparations(watches bool) resp.Error {
+	afterScript := false
+	for i, q := range x.queue[:x.preparationEnd()] {
+		name := q.e.cmd.Name
+		switch {
+		case q.e.prepares && watches: // it must not run if a watched key has changed
+			return resp.ExecAborted("after WATCH, '" + name + "' must come after all commands on keys")
+		case q.e.changesRights() && afterScript: // all scripts of an operation have the same rights
+			return resp.ExecAborted("'" + name + "' must come before all scripts, or after all commands on keys")
+		}
+		afterScript = afterScript || executor.ProgramOf(x.tx.Plans[i].Op) != nil
 	}
 	return ""
 }
 
-// run runs the segments in order. An empty queue is one empty segment, which compares the watched keys.
+func (e *entry) changesRights() bool {
+	return slices.Contains([]string{"auth", "hello", "acl|setuser", "acl|deluser"}, e.cmd.Name)
+}
+
+// run runs the queue, and returns the reply to EXEC.
 func (x *execution) run() resp.Value {
-	last := x.lastOperation()
-	x.inPlace = x.publishesInPlace()
-	for from := 0; ; {
-		end := x.segment(from)
-		abort, ok := x.tx.Run(from, end, x.s.scriptOptions())
-		if !ok {
-			return abort
+	prepared, end := x.preparationEnd(), x.operationEnd()
+	for i, q := range x.queue[:prepared] {
+		if !x.isOperation(q.e) && !q.e.cmd.Publishes() {
+			x.tx.Track(i)
+			x.runHandler(i)
+			x.followRights(i + 1)
 		}
-		for i := from; i < end; i++ {
-			if e := x.queue[i].e; e.run != nil && !e.cmd.Publishes() {
-				x.runHandler(i)
+	}
+	for i := range end {
+		x.planMessage(i)
+	}
+	abort, ok := x.tx.Run(x.s.scriptOptions())
+	if !ok {
+		return abort
+	}
+	for i, q := range x.queue {
+		switch {
+		case q.e.cmd.Publishes() || x.tx.Plans[i].Keyless != nil:
+			x.publish(i)
+		case i < prepared || x.isOperation(q.e):
+		default:
+			x.runHandler(i)
+			if i >= end && !q.e.free { // a command that has run keeps its reply
+				x.followRights(i + 1)
 			}
 		}
-		if end > last || x.inPlace || x.tx.Failed() {
-			x.publish(end)
-		}
-		if end == len(x.queue) || x.tx.Failed() && !x.tx.BySlot() {
-			x.skip(end, len(x.queue))
-			return x.reply()
-		}
-		if x.divides(x.queue[from].e) {
-			x.followRights(end)
-		}
-		from = end
 	}
+	return x.reply()
+}
+
+// planMessage offers a command to the operation, if it is a PUBLISH or an SPUBLISH.
+func (x *execution) planMessage(i int) {
+	q, p := x.queue[i], &x.tx.Plans[i]
+	if !q.e.cmd.Publishes() || p.Refused {
+		return
+	}
+	if to := x.s.preparePublish(q.e.cmd, q.args); to != "" {
+		p.Reply = to.Value()
+		return
+	}
+	x.tx.PlanMessage(i, q.e.cmd, q.args)
 }
 
 // errSkipped is the reply to a command that EXEC has not run.
 const errSkipped resp.Error = "ERR the command was not run, because another part of the transaction has failed"
 
-// skip answers commands without running them.
-func (x *execution) skip(from, to int) {
-	for i := from; i < to; i++ {
-		x.tx.Plans[i].Refuse(errSkipped)
-	}
-}
-
-// publish sends the messages of PUBLISH, and of scripts without keys, up to an index. After a failure it drops them.
-func (x *execution) publish(end int) {
-	for ; x.published < end; x.published++ {
-		switch i := x.published; {
-		case x.tx.Plans[i].Keyless == nil && !x.queue[i].e.cmd.Publishes():
-		case x.tx.Failed():
-			x.skip(i, i+1)
-		case x.tx.Plans[i].Keyless != nil:
-			command.Conclude(x.tx.Plans[i].Keyless)
-		default:
-			x.runHandler(i)
-		}
+// publish completes a PUBLISH, or a script without keys. It sends the messages that the operation has left, unless a slot has failed.
+func (x *execution) publish(i int) {
+	switch q, p := x.queue[i], &x.tx.Plans[i]; {
+	case x.tx.Failed():
+		p.Refuse(errSkipped)
+	case p.Keyless != nil:
+		x.s.exec.PublishKeyless(p.Keyless)
+	case p.Published:
+		p.Reply = x.s.publishReply(x.s.srv.hub.Receivers(&pubsub.Message{Topic: push.TopicOf(q.e.cmd), Name: q.args[1]}, 0))
+	default:
+		x.runHandler(i)
 	}
 }
 
@@ -403,21 +459,6 @@ func (x *execution) reply() resp.Value {
 		replies[i] = x.tx.Plans[i].Reply
 	}
 	return resp.Array(replies...)
-}
-
-// segment returns the end of the segment that begins at i.
-func (x *execution) segment(i int) int {
-	for j := i; j < len(x.queue); j++ {
-		if x.divides(x.queue[j].e) {
-			return max(j, i+1)
-		}
-	}
-	return len(x.queue)
-}
-
-// divides reports whether a command is a segment of its own.
-func (x *execution) divides(e *entry) bool {
-	return e.run != nil && !e.free && (!e.cmd.Publishes() || x.inPlace)
 }
 
 // runHandler runs a command that is no operation on keys.

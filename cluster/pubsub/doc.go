@@ -16,9 +16,11 @@
 //	3 heard    u64: the latest number that has arrived
 //	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | [hlc u64] | payload to the end
 //	           flags: 1 a keyspace event, 2 it has an id, 4 a Spare, 8 a Substitute
-//	           16 it has the hlc of its write, 32 that write is contested; both need wire.FeatureLevel9
+//	           16 it has the hlc of its write, 32 that write is contested, 64 it is spanning; all three need wire.FeatureLevel9
 //	5 piece    flags u8 | the next bytes of a long message
 //	           flags: 1 the message begins, 2 it ends
+//	6 question u64: the id of a round; it needs wire.FeatureLevel9
+//	7 answer   u64: that id
 //
 // A change of the list is sent at once. A gap in the numbers means that notices were lost: the receiver forgets what it knows
 // and asks for the whole list. Losses at the end show no gap, so the sender repeats its list until it hears that the list has arrived.
@@ -27,6 +29,11 @@
 //
 // A client is told that it has subscribed when all reachable nodes that follow the name know (Told.Wait).
 // So it gets what is published anywhere after that.
+//
+// # Order
+//
+// A publisher's node asks for word that its messages have arrived, by an empty change of its list (Delivery). A subscriber's node asks all
+// nodes for the messages of their open writes (Exchange.BeginRound).
 //
 // # Shard channels
 //
@@ -40,7 +47,7 @@
 // # Losses
 //
 // Nothing is sent again. A message is lost for a node to which there is no link or whose queue is crowded, and for one that does not know
-// notices. A publisher never waits. The User may send a message from two nodes under one ID, and must then deliver only one of them.
+// notices. Publish never waits. The User may send a message from two nodes under one ID, and must then deliver only one of them.
 //
 // Messages above 128 KiB travel in pieces, since long messages are overtaken by short ones. Those above 16 MiB are sent whole, because many
 // pieces would fill the queue that operations need; later messages of the same publisher may overtake them.

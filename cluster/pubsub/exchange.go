@@ -46,7 +46,7 @@ type Message struct {
 	// ID is the same for an original and its copy; 0 if there is no copy.
 	ID   uint64
 	Copy Copy
-	// Order is that of an event's write. It must be zero until UpgradeFinished.
+	// Order is that of the write that has caused the message. It must be zero until UpgradeFinished.
 	Order object.WriteOrder
 	// From is the node that has sent the message; 0 at that node.
 	From object.NodeID
@@ -83,6 +83,11 @@ type Options struct {
 	// never 0. Both are called with a lock held.
 	Holds func(object.Slot) bool
 	Epoch func() uint64
+	// Near reports whether a node is in this node's datacenter; nil: all nodes are.
+	Near func(object.NodeID) bool
+	// Overdue reports whether a node has stopped answering. Suspect makes this node find that out. Both may be nil.
+	Overdue func(object.NodeID) bool
+	Suspect func(object.NodeID)
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.
 	Wait time.Duration
 	// CommonLevel decides Exchange.UpgradeFinished.
@@ -96,6 +101,8 @@ type Exchange struct {
 	lost atomic.Int64
 
 	events eventSetting
+	writes openWrites
+	round  round
 
 	mu        sync.RWMutex
 	own       [topics]map[string]Interest
@@ -140,7 +147,7 @@ func New(o Options) *Exchange {
 // Attend sets the user. Messages that arrive before are lost.
 func (x *Exchange) Attend(u User) { x.user.Store(&u) }
 
-// UpgradeFinished reports whether all members can read Message.Order.
+// UpgradeFinished reports whether all members can read Message.Order, and answer rounds.
 func (x *Exchange) UpgradeFinished() bool { return x.o.UpgradeFinished() }
 
 // Lost returns how many messages were not sent to a node that has subscribers for them.
@@ -149,7 +156,10 @@ func (x *Exchange) Lost() int64 { return x.lost.Load() }
 // Publish sends a message to the other nodes that have subscribers for it, and returns how many these are. An event counts only clients that
 // see the whole ring. It also goes to a node that has more other subscribers than this node, because some of them may not know this node.
 // The count for a shard channel is complete only after Follow, but all subscribers get the message.
-func (x *Exchange) Publish(m *Message) (clients int) {
+func (x *Exchange) Publish(m *Message) (clients int) { return x.PublishFor(nil, m) }
+
+// PublishFor is Publish, and adds the subscribers' nodes to a Delivery, which may be nil.
+func (x *Exchange) PublishFor(d *Delivery, m *Message) (clients int) {
 	if m.Topic == Shard {
 		x.Follow(m.Name)
 	}
@@ -169,7 +179,9 @@ func (x *Exchange) Publish(m *Message) (clients int) {
 	body := appendMessage(nil, m)
 	for _, p := range to {
 		sent := !x.o.Links.Crowded(p.id) && x.sendBody(p, body)
-		if !sent && m.Copy != Spare {
+		if sent {
+			d.add(x, p)
+		} else if m.Copy != Spare {
 			x.lost.Add(1)
 		}
 	}
@@ -357,6 +369,7 @@ func (t *Told) Wait() {
 
 // heardLocked ends the waiting for a peer: it has got all notices up to this number.
 func (x *Exchange) heardLocked(p *peer, number uint64) {
+	p.confirmations.end(number)
 	for t := range x.waiters {
 		if want, ok := t.left[p]; !ok || want > number {
 			continue

@@ -18,6 +18,8 @@ type peer struct {
 	sending sync.Mutex
 	sent    uint64
 
+	confirmations confirmations
+
 	// Guarded by the exchange's lock.
 	interest uint64 // the number of the latest notice of interest
 	heard    uint64 // the latest number that the peer has confirmed
@@ -44,6 +46,8 @@ const (
 	whatHeard    = 3
 	whatMessage  = 4
 	whatPiece    = 5
+	whatQuestion = 6
+	whatAnswer   = 7
 
 	listBegins = 1
 	listEnds   = 2
@@ -214,6 +218,7 @@ func (x *Exchange) Down(id object.NodeID) {
 		x.heardLocked(p, math.MaxUint64)
 	}
 	x.mu.Unlock()
+	x.round.strike(func(p *peer) bool { return p != nil && p.id == id })
 	if u := x.user.Load(); u != nil && u.Down != nil {
 		u.Down()
 	}

@@ -35,22 +35,33 @@ func (x *Exchange) Receive(from object.NodeID, m *wire.Notice) bool {
 		x.listLocked(p)
 		x.mu.Unlock()
 		return true
-	case whatHeard:
-		if len(m.Body) != 8 {
-			return false
-		}
-		number := binary.BigEndian.Uint64(m.Body)
-		x.mu.Lock()
-		p.heard = max(p.heard, number)
-		x.heardLocked(p, number)
-		x.mu.Unlock()
-		return true
+	case whatHeard, whatQuestion, whatAnswer:
+		return x.takeNumber(p, m)
 	case whatMessage:
 		return x.deliver(p, m.Body)
 	case whatPiece:
 		return x.piece(p, m.Body)
 	}
 	return false
+}
+
+// takeNumber handles a notice whose body is one number.
+func (x *Exchange) takeNumber(p *peer, m *wire.Notice) bool {
+	if len(m.Body) != 8 {
+		return false
+	}
+	switch number := binary.BigEndian.Uint64(m.Body); m.What {
+	case whatQuestion:
+		x.answerAfterWrites(question{p, number})
+	case whatAnswer:
+		x.round.answered(p, number)
+	default:
+		x.mu.Lock()
+		p.heard = max(p.heard, number)
+		x.heardLocked(p, number)
+		x.mu.Unlock()
+	}
+	return true
 }
 
 // follows reports whether a notice is later than all earlier ones of its sender.
@@ -182,6 +193,7 @@ const (
 
 	messageStamp     = 16
 	messageContested = 32
+	messageSpanning  = 64
 )
 
 func appendMessage(dst []byte, m *Message) []byte {
@@ -200,6 +212,9 @@ func appendMessage(dst []byte, m *Message) []byte {
 	}
 	if m.Order.Contested {
 		flags |= messageContested
+	}
+	if m.Order.Spanning {
+		flags |= messageSpanning
 	}
 	dst = append(binary.AppendUvarint(append(dst, flags, byte(m.Topic)), uint64(len(m.Name))), m.Name...)
 	if m.ID != 0 {
@@ -220,7 +235,7 @@ func parseMessage(b []byte) (m Message, ok bool) {
 		r.Require(m.ID != 0 && m.Copy <= Substitute)
 	}
 	if flags&messageStamp != 0 {
-		m.Order = object.WriteOrder{At: object.HLC(r.Uint64()), Contested: flags&messageContested != 0}
+		m.Order = object.WriteOrder{At: object.HLC(r.Uint64()), Contested: flags&messageContested != 0, Spanning: flags&messageSpanning != 0}
 	}
 	m.Payload = r.Rest()
 	return m, r.Err() == nil && (m.Topic == Channel || m.Topic == Shard)

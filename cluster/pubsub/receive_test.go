@@ -13,6 +13,7 @@ func TestEventKeepsItsOrder(t *testing.T) {
 		{}:                       "\x01\x01\x01cp", // as in release 0.8
 		{At: 9}:                  "\x11\x01\x01c" + stamp + "p",
 		{At: 9, Contested: true}: "\x31\x01\x01c" + stamp + "p",
+		{At: 9, Spanning: true}:  "\x51\x01\x01c" + stamp + "p",
 	} {
 		m := Message{Topic: Channel, Event: true, Name: []byte("c"), Payload: []byte("p"), Order: order}
 		b := appendMessage(nil, &m)

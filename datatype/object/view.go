@@ -32,6 +32,8 @@ type Input struct {
 	MayDiverge bool
 	// Contested is WriteOrder.Contested.
 	Contested bool
+	// FollowsSpan says that a transaction over several slots has lately changed the partition. See WriteOrder.Spanning.
+	FollowsSpan bool
 	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
 	LoadsLast bool
 	// IDTime is the time in ms from which XADD makes ids, if that is not Now. It lets a script get the same ids when it runs again.
@@ -56,12 +58,14 @@ type Input struct {
 // for longer counts as down.
 const ContestMillis = 1000
 
-// WriteOrder places the events of a write among the events of other writes.
+// WriteOrder places the events and messages of a write among those of other writes.
 type WriteOrder struct {
 	// At ascends with the writes of a key; 0: unknown.
 	At HLC
 	// Contested says that another node may still have to publish the events of an earlier write.
 	Contested bool
+	// Spanning says that the write is a transaction over several slots, or may follow one. Such a transaction publishes at its client's node.
+	Spanning bool
 }
 
 // WriteOrder returns the order of the operation's events. It is zero for a read, and on a standalone node.
@@ -69,7 +73,7 @@ func (in *Input) WriteOrder() WriteOrder {
 	if in.Alone || in.Stamp.Node == 0 {
 		return WriteOrder{}
 	}
-	return WriteOrder{At: in.Stamp.HLC, Contested: in.Contested}
+	return WriteOrder{At: in.Stamp.HLC, Contested: in.Contested, Spanning: in.FollowsSpan}
 }
 
 // Now returns the operation's time in ms since the Unix epoch.

@@ -45,8 +45,17 @@ type MemberState struct {
 	Unchanged bool
 	// Spans says that the operation runs as a transaction over several slots. Its owner sets it.
 	Spans bool
-	// Order is that of the latest evaluation. Its owner sets it when the operation runs alone.
+	// Order is that of the latest evaluation.
 	Order object.WriteOrder
+	// Final says that this evaluation is committed once it is stored. Otherwise it may be on too few replicas then.
+	Final bool
+}
+
+// Begin records an evaluation. The owner calls it when the operation runs alone.
+func (m *MemberState) Begin(in *object.Input) {
+	m.Order = in.WriteOrder()
+	m.Order.Spanning = m.Order.Spanning || m.Spans && m.Order.At != 0
+	m.Final = in.Ordered || in.Alone
 }
 
 // The limits of a batch. Its deadline does not move, as that of a large operation would.
@@ -165,7 +174,7 @@ func (b *Batch) runAll(s *Steps) bool {
 	writers := newSoleWriters(b.members)
 	for i, member := range b.members {
 		first := len(s.m.Changes)
-		member.State.Order = s.writeOrder()
+		s.beginMember(member.State)
 		ended, failed := runMember(s, member, draw(s.in.Rand, i))
 		for j := first; j < len(s.m.Changes); j++ {
 			if c := &s.m.Changes[j]; len(c.Sub) > 0 {
@@ -196,13 +205,12 @@ func (b *Batch) runAll(s *Steps) bool {
 	return counts
 }
 
-// writeOrder returns the order of the next command's events.
-func (s *Steps) writeOrder() object.WriteOrder {
-	order := s.in.WriteOrder()
-	if order.At != 0 {
-		order.At = s.in.Stamp.Tick(s.tick).HLC
+// beginMember is MemberState.Begin for the next member, which has a stamp of its own.
+func (s *Steps) beginMember(m *MemberState) {
+	m.Begin(s.in)
+	if m.Order.At != 0 {
+		m.Order.At = s.in.Stamp.Tick(s.tick).HLC
 	}
-	return order
 }
 
 func (b *Batch) dissolve(alone []Member) {
@@ -260,7 +268,7 @@ func runMember(s *Steps, member Member, random uint64) (ended, failed bool) {
 
 // forMember forgets all of the previous member but its changes.
 func (s *Steps) forMember() {
-	s.p, s.part, s.calls, s.admitted, s.after, s.tracked, s.memory = nil, nil, 0, false, nil, nil, memory{}
+	s.p, s.part, s.calls, s.admitted, s.messages, s.tracked, s.memory = nil, nil, 0, false, nil, nil, memory{}
 	s.scripts = 0
 	for _, k := range s.keys {
 		k.values = values{buffer: k.buffer}
@@ -277,6 +285,7 @@ func (s *Steps) plain(op Op, random uint64) resp.Value {
 // runIn is Eval within a batch.
 func (t *Multi) runIn(s *Steps, random uint64) resp.Value {
 	t.evaluated = true
+	t.messages = nil
 	if len(t.watched) > 0 && s.plain(watchOf(t.watched), 0).Int == 1 {
 		return resp.NilArray()
 	}
@@ -284,6 +293,7 @@ func (t *Multi) runIn(s *Steps, random uint64) resp.Value {
 	for i, op := range t.Ops {
 		replies[i] = s.plain(op, draw(random, i))
 	}
+	t.noteMessages()
 	return resp.Array(replies...)
 }
 

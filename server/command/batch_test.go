@@ -64,10 +64,9 @@ func (smallLimit) TooLarge() resp.Error { return "ERR too large" }
 func (smallLimit) Wait(wait func())     { wait() }
 func (smallLimit) Stopped() resp.Error  { return "" }
 
-// script returns a script that calls lines. Its messages are appended to sent.
-func (s *store) script(lines []string, o command.Options, sent *[]string) command.Op {
+// script returns a script that calls lines.
+func (s *store) script(lines []string, o command.Options) command.Op {
 	services := &command.Services{
-		Publish:     func(_ bool, _, payload []byte) { *sent = append(*sent, string(payload)) },
 		Subscribers: func(bool, []byte) int { return 0 },
 	}
 	opt := command.ScriptOptions{Keys: []object.KeyRef{ref("{t}0")}, Table: s.table, Services: services}
@@ -100,7 +99,7 @@ func batchLine(rnd *rand.Rand) string {
 }
 
 // randomMember returns a command, a transaction or a script.
-func (s *store) randomMember(rnd *rand.Rand, full *bool, sent *[]string) command.Op {
+func (s *store) randomMember(rnd *rand.Rand, full *bool) command.Op {
 	*full = rnd.IntN(10) == 0
 	var watched []command.Watched
 	if rnd.IntN(2) == 0 {
@@ -116,7 +115,7 @@ func (s *store) randomMember(rnd *rand.Rand, full *bool, sent *[]string) command
 		if rnd.IntN(3) == 0 {
 			o.Rights = new(rights.AllButChannels())
 		}
-		return s.script(lines, o, sent)
+		return s.script(lines, o)
 	}
 	ops := s.queue(words(batchLine(rnd)), words(batchLine(rnd)))
 	switch rnd.IntN(7) {
@@ -127,6 +126,7 @@ func (s *store) randomMember(rnd *rand.Rand, full *bool, sent *[]string) command
 	case 4:
 		ops = append(ops, script())
 	}
+	ops = slices.Insert(ops, 1, command.NewPublication(command.Invocation{Name: "publish", Args: byteArgs(words("PUBLISH c m"))}))
 	op := command.NewTransaction(ops, watched)
 	command.Options{Admission: command.Admission(rnd.IntN(3))}.Apply(op)
 	return op
@@ -141,8 +141,7 @@ func outcome(m command.Member) string {
 	if r := command.ReportOf(m.Op); r != nil {
 		text += fmt.Sprintf(" report %+v", *r)
 	}
-	command.Conclude(m.Op)
-	return text
+	return text + fmt.Sprint(" messages ", command.MessagesOf(m.Op))
 }
 
 // The dumb twin runs the same operations one by one.
@@ -160,7 +159,7 @@ func TestBatchIsItsMembers(t *testing.T) {
 			for range 3 {
 				var ops []command.Op
 				for range 12 {
-					ops = append(ops, s.randomMember(rnd, &full, &log))
+					ops = append(ops, s.randomMember(rnd, &full))
 				}
 				members := membersOf(ops...)
 				for i := range members {

@@ -14,7 +14,7 @@ import (
 //
 //	body    = version u8 (1) | kind u8 | rest
 //	rest    = command                                  kind 1: one command
-//	        = count | command ... | count | watched ...  kind 2: a transaction
+//	        = count | command ... | count | watched ...  kind 2: a transaction; see also NewPublication
 //	        = count | key ...                          kind 3: WATCH
 //	        = count | key ... | kind u8 | rest         kind 4: another kind, with scripts, and keys that these touch
 //	        = first | reply bytes | kind u8 | rest     kind 5: a Repeat of another kind
@@ -294,7 +294,7 @@ func (r *BodyReader) parse(db uint8, args [][]byte) Op {
 func (r *BodyReader) multi() Op {
 	ops := make([]Op, r.Count(3, math.MaxInt))
 	for i := range ops {
-		ops[i] = r.command()
+		ops[i] = r.queued()
 	}
 	watched := make([]Watched, r.Count(2+3*8, math.MaxInt))
 	for i := range watched {
@@ -305,6 +305,17 @@ func (r *BodyReader) multi() Op {
 		return nil
 	}
 	return NewTransaction(ops, watched)
+}
+
+// queued reads a command of a transaction.
+func (r *BodyReader) queued() Op {
+	db, args := r.invocation()
+	if r.decoder.Table[string(args[0])] == nil {
+		if op := NewPublication(Invocation{Name: string(args[0]), Args: args}); op != nil {
+			return op
+		}
+	}
+	return r.parse(db, args)
 }
 
 // Key reads a key that AppendKey has written.

@@ -45,8 +45,6 @@ type Code interface {
 
 // Services is what scripts need of a server. Any goroutine may call the functions.
 type Services struct {
-	// Publish sends a message to the subscribers of a channel. It must not wait, and may keep its arguments.
-	Publish func(shard bool, channel, payload []byte)
 	// Receivers returns what PUBLISH would reply to the client that the options describe. It is called with partitions locked.
 	Receivers func(m *Message, client Options) int
 	// Subscribers replaces Receivers if that is nil.
@@ -348,8 +346,8 @@ func (c *Caller) selectDB(arg []byte) resp.Value {
 func (c *Caller) publish(shard bool, channel, payload []byte) resp.Value {
 	services := c.opt.Services
 	c.hold(ChangeCost + len(channel) + len(payload))
-	m := &Message{shard, channel, payload}
-	c.after = append(c.after, effect{func() { services.Publish(m.Shard, m.Channel, m.Payload) }, m})
+	m := &Message{Shard: shard, Channel: channel, Payload: payload}
+	c.noteMessage(*m)
 	if services.Receivers == nil {
 		return resp.Int(int64(services.Subscribers(shard, channel)))
 	}

@@ -29,6 +29,7 @@ type Multi struct {
 	// evaluated says that the commands may name elements that the footprint lacks. A command keeps what it has learned about its key, also
 	// if the elements came from the footprint of a batch, or from a view that happened to have the whole key.
 	evaluated bool
+	messages  []Message // see MessagesOf
 }
 
 // NewMulti returns the transaction of ops, each made by a Parser, none of them a Multi. When a watched key's
@@ -119,6 +120,7 @@ func (t *Multi) Reads() object.ReadSet {
 
 // Eval implements Op.
 func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	t.messages = nil
 	if t.refused {
 		return ErrTransactionOOM.Value()
 	}
@@ -130,6 +132,7 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 	replies := make([]resp.Value, len(t.Ops))
 	if t.blind && !t.local {
 		t.evalBlind(in, m, replies)
+		t.noteMessages()
 		return resp.Array(replies...)
 	}
 	x := fromPool[evaluation](t.pool)
@@ -150,6 +153,7 @@ func (t *Multi) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 		}
 	}
 	x.commit()
+	t.noteMessages()
 	t.recycle(x)
 	return resp.Array(replies...)
 }

@@ -47,7 +47,7 @@ type Program struct {
 	listing   *listing   // nil until the program lists the keys of a cluster
 	listed    int        // how many keys the last evaluation has scanned
 	refused   resp.Error // the program was ended: it would be again
-	after     []effect   // of the last evaluation, if it came to its end
+	messages  []Message  // of the last evaluation, if it came to its end
 }
 
 // more ends an evaluation whose view has too little. It is the value of a panic, since a script in the middle of a function has to end too.
@@ -118,7 +118,7 @@ func (p *Program) begin(now int64, random uint64) {
 	} else {
 		p.reruns.beginInSlot(now)
 	}
-	p.elsewhere, p.events, p.listed, p.after = p.left(), p.events[:0], 0, nil
+	p.elsewhere, p.events, p.listed, p.messages = p.left(), p.events[:0], 0, nil
 }
 
 // Eval implements Op.
@@ -161,7 +161,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 
 // end is called when an evaluation has come to its end.
 func (p *Program) end(s *Steps) {
-	p.after = s.after
+	p.messages = s.messages
 	if p.reach == ReachRing && len(p.union.Keys) > p.reruns.keys {
 		p.reruns.grown++
 	}
@@ -212,61 +212,6 @@ func NewTransaction(ops []Op, watched []Watched) Op {
 // changed reports whether a watched key has another version by now.
 func (s *Steps) changed(watched []Watched) bool {
 	return len(watched) > 0 && s.Call(watchOf(watched)).Int == 1
-}
-
-// Message is a PUBLISH or an SPUBLISH of a script.
-type Message struct {
-	Shard            bool
-	Channel, Payload []byte
-}
-
-// effect is a call that waits for the end of a program.
-type effect struct {
-	run     func()
-	message *Message // that run publishes, or nil
-}
-
-// MessagesOf returns the messages that Conclude would publish.
-func MessagesOf(op Op) (all []Message) {
-	if p := programOf(op); p != nil {
-		for _, e := range p.after {
-			if e.message != nil {
-				all = append(all, *e.message)
-			}
-		}
-	}
-	return all
-}
-
-// After has fn called when the program is done and its client is about to be told. An evaluation that does not count calls nothing.
-func (s *Steps) After(fn func()) { s.after = append(s.after, effect{run: fn}) }
-
-// Conclude calls what a program has asked for with Steps.After. It is for the node that ran the operation, once that is known to be done.
-func Conclude(op Op) {
-	if p := programOf(op); p != nil {
-		after := p.after
-		p.after = nil
-		for _, e := range after {
-			e.run()
-		}
-	}
-}
-
-// ConcludeUnpublished is Conclude for a caller that publishes MessagesOf itself. The operation keeps these messages.
-func ConcludeUnpublished(op Op) {
-	if p := programOf(op); p != nil {
-		for _, e := range p.after {
-			if e.message == nil {
-				e.run()
-			}
-		}
-	}
-}
-
-// Concludes reports whether Conclude has anything to call.
-func Concludes(op Op) bool {
-	p := programOf(op)
-	return p != nil && len(p.after) > 0
 }
 
 // programOf returns the program that an operation is, also where another type notes something about it; nil: it is none.

@@ -21,12 +21,11 @@ func names(keys []object.KeyRef) (all []string) {
 // A script that leaves its slot changes nothing, is not evaluated again, and says so to the client's node.
 func TestScriptLeavesItsSlot(t *testing.T) {
 	s, try := newStore(t), command.Options{Spans: true, Report: true}
-	var sent []string
 	lines := []string{"INCR {t}1", "PUBLISH c m", "INCR other"}
-	there, here := s.script(lines, try, &sent).(*command.Program), s.script(lines, try, &sent).(*command.Program)
+	there, here := s.script(lines, try).(*command.Program), s.script(lines, try).(*command.Program)
 	reply := s.run(there)
-	if command.Conclude(there); !there.Elsewhere() || len(s.last.Changes) > 0 || sent != nil || slices.Contains(names(there.Reads().Keys), "other") {
-		t.Fatalf("elsewhere %v, changes %v, sent %q, keys %q", there.Elsewhere(), s.last.Changes, sent, names(there.Reads().Keys))
+	if sent := command.MessagesOf(there); !there.Elsewhere() || len(s.last.Changes) > 0 || sent != nil || slices.Contains(names(there.Reads().Keys), "other") {
+		t.Fatalf("elsewhere %v, changes %v, sent %v, keys %q", there.Elsewhere(), s.last.Changes, sent, names(there.Reads().Keys))
 	}
 	if _, err := command.TakeReply(here, command.AppendReply(nil, there, &reply)); err != nil || !here.Elsewhere() {
 		t.Fatalf("at the client's node: %v, elsewhere %v", err, here.Elsewhere())
@@ -46,9 +45,9 @@ func TestScriptLeavesItsSlot(t *testing.T) {
 
 func TestMembersLeaveTheirSlot(t *testing.T) {
 	s, try := newStore(t), command.Options{Spans: true}
-	var sent []string
+	var sent []command.Message
 	script := func(lines ...string) command.Op {
-		return s.script(append([]string{"PUBLISH c m"}, lines...), try, &sent)
+		return s.script(append([]string{"PUBLISH c m"}, lines...), try)
 	}
 	members := membersOf(script("INCR {t}0"), script("INCR {t}0", "GET other"), script("GET other"), script("INCR {t}0"))
 	if sizes := s.runQueue(members, stoppedClock); !slices.Equal(sizes, []int{4}) {
@@ -56,11 +55,11 @@ func TestMembersLeaveTheirSlot(t *testing.T) {
 	}
 	var left []bool
 	for _, m := range members {
-		command.Conclude(m.Op)
+		sent = append(sent, command.MessagesOf(m.Op)...)
 		left = append(left, m.Op.(*command.Program).Elsewhere())
 	}
 	if last := show(*members[3].Reply); !slices.Equal(left, []bool{false, true, true, false}) || last != "*2 :0 :2" || len(sent) != 2 {
-		t.Errorf("left %v, the last reply %s, sent %q", left, last, sent)
+		t.Errorf("left %v, the last reply %s, sent %v", left, last, sent)
 	}
 }
 

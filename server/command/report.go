@@ -172,9 +172,10 @@ func AppendReply(dst []byte, op Op, reply *resp.Value) []byte {
 // TakeReply returns the reply of the node that ran op, and gives op's scripts that node's reports. What an evaluation at this node has left
 // in op is dropped.
 func TakeReply(op Op, b []byte) (resp.Value, error) {
+	forgetMessages(op)
 	var reports []*Report
 	if p := programOf(op); p != nil {
-		p.after, reports = nil, p.reports()
+		reports = p.reports()
 		for _, r := range reports {
 			r.reset()
 		}

@@ -21,7 +21,7 @@ type Steps struct {
 	pending  *pending
 	keyspace *Keyspace
 	ran      int64 // the time of the scripts since the last Services.Busy, in ns
-	after    []effect
+	messages []Message
 	tracked  *scriptReads // of the script that runs
 }
 
@@ -70,6 +70,10 @@ const ErrManyWrites resp.Error = "ERR Script makes more changes than one operati
 
 // Call runs one operation and returns its reply. It does not return where the view has too little for it.
 func (s *Steps) Call(op Op) resp.Value {
+	if p, is := op.(*publication); is {
+		s.noteMessage(p.message)
+		return resp.OK()
+	}
 	s.calls++
 	reads := op.Reads()
 	if bad := s.locate(&reads); bad != "" {

@@ -26,7 +26,7 @@ func (t *Step) AppendReply(dst []byte) []byte { return resp.AppendCompact(dst, &
 func (t *Step) TakeReply(reply []byte) {
 	var err error
 	if t.batched.Spans {
-		t.effects, reply, err = cutEffects(reply)
+		t.effects, reply, err = cutOfHome(reply)
 	} else {
 		t.effects, reply, err = cutCopies(reply)
 	}

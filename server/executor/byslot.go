@@ -13,7 +13,7 @@ import (
 // fewSlots is up to how many slots run faster one after the other than in a two-phase commit.
 const fewSlots = 3
 
-// runBySlot runs the units of a segment. Like the commands of a pipeline, they take effect in their order unless pipeline-order is off.
+// runBySlot runs the units of a transaction. Like the commands of a pipeline, they take effect in their order unless pipeline-order is off.
 // One transaction keeps that order with far fewer round trips, so it is tried first.
 func (tx *Transaction) runBySlot(units []*unit, options command.Options) (abort resp.Value, ok bool) {
 	if tx.x.sequencer().mode() == order.Off {

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/route/order"
@@ -126,6 +127,8 @@ type Executor struct {
 	// The executor sets these fields, and the connection acts on them.
 	Panicked bool // an evaluation has panicked, so the connection must be closed
 	TimedOut bool // an operation was answered with TIMEOUT
+	// Published has the nodes that may lack the client's messages. The connection adds to it too, and awaits it before it sends a reply.
+	Published pubsub.Delivery
 
 	clusterPort bool
 	shared      *Shared
@@ -269,6 +272,7 @@ func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consist
 	if x.Silent || x.InTurn { // only a pop whose outcome is known can be given back
 		t.client = nil
 	}
+	t.announced = false
 	t.level = stats.LevelIndex(levelOf(levels, t.write))
 	if x.Tracking.NoLoop() {
 		t.noLoop = x.Tracking
@@ -288,6 +292,9 @@ func (x *Executor) fill(t *Step, op command.Op, slot object.Slot, levels consist
 func (x *Executor) submit(t *Step) {
 	if !x.Topology.Standalone() { // before Start, since the node may then evaluate the operation on another goroutine
 		x.pass.round = x.pass.round.Plus(costOf(t, t.op))
+		if t.write {
+			x.beforeEffects(t)
+		}
 	}
 	x.shared.opt.Node.Start(&t.call)
 	if n := len(x.calls); n == 0 || x.calls[n-1] != &t.call { // a script may start twice
@@ -335,7 +342,7 @@ func (x *Executor) finish() {
 	x.pending = x.pending[:0]
 }
 
-// collect takes over a step that the node does not evaluate any more. It publishes the messages of a script that this node or a home has run.
+// collect takes over a step that the node does not evaluate any more.
 func (x *Executor) collect(t *Step) {
 	if t.panicked != nil {
 		x.reportPanic(t)
@@ -346,11 +353,7 @@ func (x *Executor) collect(t *Step) {
 	if t.Partitions() > 0 {
 		x.collectTwoPhase(t)
 	}
-	if t.call.Err == nil {
-		command.Conclude(t.op)
-		t.effects.publish(t.events)
-	}
-	t.effects = nil
+	x.finishEffects(t)
 	x.replyBytes += ReplySize(&t.Reply)
 }
 

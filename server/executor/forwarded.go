@@ -57,6 +57,7 @@ type forwardedOp struct {
 
 	id        uint64 // of the push.Tag; valid if tagged
 	tagged    bool
+	announced bool // the messages are published
 	concluded bool
 
 	// relayed says that another node has run the operation for this node. copies are the effects in that node's reply.
@@ -100,7 +101,7 @@ func (o *forwardedOp) Eval(in *object.Input, v *object.View, m *object.Mutation)
 		}
 		o.batched.Unchanged = len(m.Changes) == 0
 	}()
-	o.batched.Order = in.WriteOrder()
+	o.batched.Begin(in)
 	o.reply = o.op.Eval(in, v, m)
 	m.Fits(o.replyCost())
 }
@@ -136,7 +137,7 @@ func (o *forwardedOp) AppendReply(dst []byte) []byte {
 	}
 	switch e := o.effects(); {
 	case o.batched.Spans:
-		dst = e.append(dst)
+		dst = e.appendOfHome(dst)
 	case o.concluded:
 		e.tag.Copy = pubsub.Spare
 		dst = e.appendCopies(dst)
@@ -149,14 +150,14 @@ func (o *forwardedOp) AppendReply(dst []byte) []byte {
 
 // effects returns the effects of the latest evaluation. Their tag is chosen once, so the originals and the copies agree.
 func (o *forwardedOp) effects() effects {
-	e := effects{messages: command.MessagesOf(o.op)}
+	e := effects{messages: o.receiver.Events.MessagesOf(o.op)}
 	if !o.batched.Unchanged {
 		e.events = o.receiver.Events.EventsOf(o.op)
 	}
-	if o.batched.Spans || len(e.events)+len(e.messages) == 0 {
+	if len(e.events)+len(e.messages) == 0 {
 		return e
 	}
-	if !o.tagged {
+	if !o.tagged && !o.batched.Spans {
 		o.id, o.tagged = o.receiver.Events.NewTag(e.messages).ID, true
 	}
 	e.tag.ID = o.id
@@ -175,12 +176,14 @@ func (o *forwardedOp) AppendError(dst []byte, err error) []byte {
 	return AppendError(dst, err, o.receiver.StoreError)
 }
 
-// Stored publishes the keyspace notifications of the write.
+// Stored publishes the events of the write, and also its messages if it is committed.
 func (o *forwardedOp) Stored() {
-	if n := o.receiver.Events; n.Classes() != 0 {
-		e := o.effects()
-		n.Notify(e.events, e.tag)
+	e := o.effects()
+	if !o.batched.Final || o.announced {
+		e.messages = nil
 	}
+	o.announced = o.announced || len(e.messages) > 0
+	e.publish(o.receiver.Events)
 }
 
 // Author implements request.Storer. The client is on another node.
@@ -190,21 +193,18 @@ func (*forwardedOp) Author() (author any, sole [][]byte) { return nil, nil }
 func (o *forwardedOp) AddEvents(to *outbox.Events) { command.AddEvents(to, o.op) }
 
 // Concludes implements request.Concluder.
-func (o *forwardedOp) Concludes() bool { return command.Concludes(o.op) }
+func (o *forwardedOp) Concludes() bool { return len(command.MessagesOf(o.op)) > 0 }
 
-// Conclude implements request.Concluder.
+// Conclude implements request.Concluder. It publishes the messages that Stored does not, and may precede Stored.
 func (o *forwardedOp) Conclude() {
-	again := o.concluded
 	o.concluded = true
-	if again || o.relayed || !command.Concludes(o.op) {
+	leftToStored := o.batched.Final && !o.batched.Unchanged
+	if leftToStored || o.announced || o.relayed || !o.Concludes() {
 		return
 	}
-	if e := o.effects(); e.tag.ID != 0 {
-		o.receiver.Events.Publish(e.messages, e.tag)
-		command.ConcludeUnpublished(o.op)
-	} else {
-		command.Conclude(o.op)
-	}
+	o.announced = true
+	e := o.effects()
+	o.receiver.Events.Publish(nil, e.messages, e.tag)
 }
 
 // Unfinished implements request.LongOp.

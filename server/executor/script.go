@@ -26,14 +26,14 @@ func (x *Executor) RunScript(t *Step, p *command.Program, at Location, options c
 	x.applyOptions(p, options)
 	reply, ended := x.probe(p)
 	if ended {
-		if command.Concludes(p) {
+		if len(command.MessagesOf(p)) > 0 {
 			x.Settle() // its messages follow the earlier commands of the pipeline
 			if x.InDoubt() {
 				t.Reply = ErrAfterTimeout.Value()
 				return
 			}
 		}
-		command.Conclude(p)
+		x.PublishKeyless(p)
 		t.Reply, t.keyless = reply, p
 		return
 	}
@@ -103,7 +103,7 @@ func (p *wideProgram) Widen(standalone bool) {
 }
 
 // probe finds the slot of a script whose declared keys do not tell it: it runs the script up to its first key. A script that ends before
-// any key is done, except for command.Conclude.
+// any key is done, except for PublishKeyless.
 func (x *Executor) probe(p *command.Program) (reply resp.Value, ended bool) {
 	x.applyHint(p)
 	if len(p.Reads().Keys) > 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
+	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -33,13 +34,15 @@ type Step struct {
 	soleKeys  [][]byte         // see command.Member.SoleKeys
 	client    Client           // nil if the step is never abandoned
 	batched   command.MemberState
-	published object.HLC // the stamp of the latest evaluation whose events were published
-	effects   *effects   // from the reply of a home, until they are published
-	level     uint8      // stats.LevelIndex
+	published object.HLC        // the stamp of the latest evaluation whose events were published
+	effects   *effects          // from the reply of a home, until they are published
+	open      *pubsub.OpenWrite // of a transaction over several slots, until it has published
+	announced bool              // the messages of this node's evaluation are published
+	level     uint8             // stats.LevelIndex
 	write     bool
 	// grouped marks the step of a Group.
 	grouped bool
-	// awaited marks a step of EXEC or WATCH. It needs its whole reply in memory, and publishes only after Node.Finish.
+	// awaited marks a step of EXEC or WATCH. It needs its whole reply in memory.
 	awaited bool
 	// shared is set in the step of a sharedTransaction without scripts.
 	shared *sharedTransaction
@@ -194,7 +197,7 @@ func (t *Step) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 		}
 	}()
 	t.batched.Unchanged = false
-	t.batched.Order = in.WriteOrder()
+	t.batched.Begin(in)
 	t.Reply = t.op.Eval(in, v, m)
 	if len(m.Changes) > 0 && in.Alone && t.watches != nil && t.watches.size.Load() > 0 && !m.WantsMore() {
 		t.watches.note(t.op.Reads().Keys, m.Changes)
@@ -232,14 +235,6 @@ func (t *Step) IsCompound() bool { return command.Compound(t.op) }
 
 // Likely returns the keys that two-phase commit fetches in its first round trip.
 func (t *Step) Likely() []object.KeyRef { return command.LikelyOf(t.op) }
-
-// Stored publishes the keyspace notifications of the step's write, once for each evaluation.
-func (t *Step) Stored() {
-	if at := t.batched.Order.At; !t.batched.Unchanged && (at == 0 || at != t.published) {
-		t.published = at
-		t.events.NotifyWrite(t.op, t.batched.Order)
-	}
-}
 
 // AddEvents implements request.Needs.Events.
 func (t *Step) AddEvents(to *outbox.Events) { command.AddEvents(to, t.op) }

@@ -60,9 +60,10 @@ func wrote(report *command.Report) bool {
 	})
 }
 
-// track registers the operations of a segment for CLIENT TRACKING.
-func (tx *Transaction) track(plans []Plan) {
-	client := tx.x.Tracking
+// Track registers the operations before an index for CLIENT TRACKING. Call it before a command that may change the tracking.
+func (tx *Transaction) Track(end int) {
+	client, plans := tx.x.Tracking, tx.Plans[tx.tracked:end]
+	tx.tracked = end
 	if client == nil {
 		return
 	}
@@ -79,7 +80,7 @@ func (tx *Transaction) track(plans []Plan) {
 	}
 }
 
-// invalidateWrites is Executor.InvalidateWrites for a segment.
+// invalidateWrites is Executor.InvalidateWrites for a transaction.
 func (tx *Transaction) invalidateWrites(plans []Plan) {
 	for i := 0; i < len(plans) && tx.x.invalidatesWrites(); i++ {
 		if p := &plans[i]; p.OnKeys() && p.Command.Write {

@@ -7,8 +7,8 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// Transaction runs the operations on keys of one EXEC. Call Plan for each command on keys, then Route, and then Run for each segment of
-// the queue. The caller runs all other commands between the segments.
+// Transaction runs the operations on keys of one EXEC. Call Plan for each command on keys, then Route, PlanMessage for each PUBLISH,
+// and then Run. The caller runs all other commands before or after Run.
 type Transaction struct {
 	// Plans has one element for each queued command.
 	Plans []Plan
@@ -19,7 +19,9 @@ type Transaction struct {
 	hasKeys bool
 	bySlot  bool
 	linear  bool
-	begun   bool // a segment or a write has run, so maxmemory refuses no later part
+	ordered bool // its write has a place among the writes of its keys
+	tracked int  // see Track
+	begun   bool // a write has run, so maxmemory refuses no later part
 	failed  bool
 }
 
@@ -29,11 +31,14 @@ type Plan struct {
 	Result
 	// Op is nil if the command was split, or needs no keys.
 	Op command.Op
-	// Keyless is a script that has ended without touching a key. The caller publishes its messages with command.Conclude.
+	// Keyless is a script that has ended without touching a key. The caller publishes its messages with PublishKeyless.
 	Keyless command.Op
 	// Refused marks a command that got its reply from Refuse.
 	Refused bool
+	// Published marks a PUBLISH whose message Run has published. Its reply is left to the caller.
+	Published bool
 
+	message command.Invocation // see PlanMessage
 	at      Location
 	scatter *Scatter
 }
@@ -103,9 +108,22 @@ func (tx *Transaction) Plan(i int, c Invocation, options command.Options) resp.E
 		return bad
 	}
 	plan.Op, plan.at = op, x.Locate(keys)
-	tx.AddSlot(plan.at.Slot)
-	tx.at.Several = tx.at.Several || plan.at.Several
+	if len(keys) > 0 { // a script that lists keys has no slot
+		tx.AddSlot(plan.at.Slot)
+	}
+	tx.at.Several = tx.at.Several || plan.at.Several || len(keys) == 0
 	return ""
+}
+
+// PlanMessage offers command i, a PUBLISH or an SPUBLISH, to the transaction. See Plan.Published.
+func (tx *Transaction) PlanMessage(i int, facts *resp.Command, args [][]byte) {
+	tx.Plans[i].message = command.Invocation{Name: facts.Name, Args: args}
+}
+
+// carriesMessages reports whether the transaction's write publishes its messages. They then keep the order of the writes.
+func (tx *Transaction) carriesMessages() bool {
+	x := tx.x
+	return (tx.ordered || tx.HasScript()) && tx.writes() && (x.Topology.Standalone() || x.shared.opt.Events.UpgradeFinished())
 }
 
 // Route decides whether the transaction runs slot by slot. maySplit is false for a client that relies on all or nothing.
@@ -120,7 +138,10 @@ func (tx *Transaction) Route(maySplit bool) {
 	if maySplit && tx.divisible() {
 		op.Split = route.BelowQuorum
 	}
-	tx.linear, tx.bySlot = levels.Linear(op.Write), x.choose(&op, tx.at.Slot).Path == route.BySlot
+	path := x.choose(&op, tx.at.Slot).Path
+	tx.linear = levels.Linear(op.Write)
+	tx.bySlot = path == route.BySlot
+	tx.ordered = path != route.BySlot && path != route.Quorum
 	if !tx.bySlot {
 		return
 	}
@@ -133,13 +154,7 @@ func (tx *Transaction) Route(maySplit bool) {
 	}
 }
 
-// BySlot reports whether the transaction runs slot by slot.
-func (tx *Transaction) BySlot() bool { return tx.bySlot }
-
-// Linear reports whether the transaction is at LINEAR.
-func (tx *Transaction) Linear() bool { return tx.linear }
-
-// Failed reports whether the node has failed to run a part of the transaction.
+// Failed reports whether the node has failed to run a slot of a transaction that runs slot by slot.
 func (tx *Transaction) Failed() bool { return tx.failed }
 
 // HasScript reports whether the transaction has a script that touches keys.

@@ -9,6 +9,6 @@
 //   - A sender never waits for a client, so it may hold the lock of a partition.
 //   - A push is never written inside a reply. Every write to a client with an open Outbox takes its write lock.
 //   - Of a message and its copy, which another node sends under the same ID, a client gets one.
-//   - A client gets the keyspace events of a key in the order of its writes, unless an event takes over a second to reach this node.
+//   - A client gets the events and messages of a key's writes in the order of these writes, unless one takes over a second to reach this node.
 //   - A client gets its pushes in order and without gaps. A client that exceeds the Limits is disconnected.
 package push

@@ -49,6 +49,7 @@ func NewHub(exchange *pubsub.Exchange) *Hub {
 	}
 	h.pairs.deliver = func(m *pubsub.Message) { h.deliverInOrder(m, false) }
 	h.sorter.deliver = func(m *pubsub.Message, local bool) { h.deliver(m, local) }
+	h.sorter.beginRound = exchange.BeginRound
 	h.exchange.Attend(pubsub.User{
 		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },
 		Deliver: func(m *pubsub.Message) { h.receive(m, false) },
@@ -59,8 +60,9 @@ func NewHub(exchange *pubsub.Exchange) *Hub {
 }
 
 // Publish sends a message to its subscribers on all nodes. It returns their numbers on this node and on the other nodes.
-func (h *Hub) Publish(m *pubsub.Message) (local, remote int) {
-	return h.receive(m, true), h.exchange.Publish(m)
+// It adds these nodes to d, which may be nil.
+func (h *Hub) Publish(m *pubsub.Message, d *pubsub.Delivery) (local, remote int) {
+	return h.receive(m, true), h.exchange.PublishFor(d, m)
 }
 
 // Receivers returns what Publish would return, and sends nothing. remote counts only one other node, unless that is 0.
@@ -90,13 +92,13 @@ func (h *Hub) count(m *pubsub.Message) (n int) {
 	return n
 }
 
-// receive is deliverInOrder, except that it delivers only one of an original and its copy. It returns 0 for a copy.
+// receive is deliverInOrder, except that it delivers only one of an original and its copy.
 func (h *Hub) receive(m *pubsub.Message, local bool) (clients int) {
 	if m.ID == 0 {
 		return h.deliverInOrder(m, local)
 	}
 	wanted := h.count(m) > 0
-	if m.Copy != pubsub.Original {
+	if m.Copy != pubsub.Original && !holdsPlace(m) {
 		h.pairs.copy(new(*m), wanted) // without the clone, every message would be on the heap
 		return 0
 	}
@@ -104,21 +106,22 @@ func (h *Hub) receive(m *pubsub.Message, local bool) (clients int) {
 	if first {
 		return h.deliverInOrder(m, local)
 	}
-	if m.Event {
+	if m.Copy == pubsub.Original {
 		h.sorter.replace(m, local)
 	}
 	return 0
 }
 
-// deliverInOrder is deliver, except that an event may wait for the events of earlier writes. The result is 0 then.
+// deliverInOrder is deliver, except that a message may wait for the messages of earlier writes.
 func (h *Hub) deliverInOrder(m *pubsub.Message, local bool) (clients int) {
-	if !m.Event || !h.sorter.mayHold(m) {
+	if !h.sorter.mayHold(m) {
 		return h.deliver(m, local)
 	}
-	if h.count(&pubsub.Message{Topic: m.Topic, Name: m.Name}) > 0 { // of any port
+	clients = h.count(&pubsub.Message{Topic: m.Topic, Name: m.Name}) // of any port
+	if clients > 0 {
 		h.sorter.add(m, local)
 	}
-	return 0
+	return clients
 }
 
 // anySubscribers reports whether any client of the cluster may receive keyspace notifications.

@@ -97,28 +97,77 @@ func (n *Notifier) EventsOf(op command.Op) []command.Event {
 	return events
 }
 
-// NotifyOp publishes the events of an operation. n may be nil.
-func (n *Notifier) NotifyOp(op command.Op) { n.Notify(n.EventsOf(op), Tag{}) }
-
-// NotifyWrite is NotifyOp for a write that has no copies.
-func (n *Notifier) NotifyWrite(op command.Op, order object.WriteOrder) {
-	if events := n.EventsOf(op); len(events) > 0 {
-		n.Notify(events, Tag{Order: n.Sendable(order)})
+// MessagesOf returns the messages of an operation's latest evaluation. Their places count only the events of EventsOf. n may be nil.
+func (n *Notifier) MessagesOf(op command.Op) []command.Message {
+	messages, classes := command.MessagesOf(op), n.Classes()
+	if len(messages) == 0 || classes == 0 {
+		return messages
 	}
+	messages = slices.Clone(messages)
+	events, seen, published := op.Events(), 0, 0
+	for i := range messages {
+		for ; seen < min(messages[i].Place, len(events)); seen++ {
+			if events[seen].Class&classes != 0 {
+				published++
+			}
+		}
+		messages[i].Place = published
+	}
+	return messages
+}
+
+// NotifyOp publishes the events of an operation. n may be nil.
+func (n *Notifier) NotifyOp(op command.Op) { n.Publish(n.EventsOf(op), nil, Tag{}) }
+
+// UpgradeFinished reports whether all members can read orders, and the messages of a transaction. n may be nil.
+func (n *Notifier) UpgradeFinished() bool {
+	x := n.exchange()
+	return x != nil && x.UpgradeFinished()
+}
+
+// exchange returns nil if n is nil, or has no hub.
+func (n *Notifier) exchange() *pubsub.Exchange {
+	if n == nil {
+		return nil
+	}
+	if h := n.hub.Load(); h != nil {
+		return h.exchange
+	}
+	return nil
 }
 
 // Sendable returns an order if all members can read it, and else the zero order. n may be nil.
 func (n *Notifier) Sendable(order object.WriteOrder) object.WriteOrder {
-	if n == nil {
-		return object.WriteOrder{}
-	}
-	if h := n.hub.Load(); h == nil || !h.exchange.UpgradeFinished() {
+	if !n.UpgradeFinished() {
 		return object.WriteOrder{}
 	}
 	return order
 }
 
-// Tag pairs the events and messages of one write with their copies, and orders the events.
+// Open is pubsub.Exchange.Open. It returns nil if n publishes nothing. n may be nil.
+func (n *Notifier) Open() *pubsub.OpenWrite {
+	if x := n.exchange(); x != nil {
+		return x.Open()
+	}
+	return nil
+}
+
+// Expect adds the nodes with subscribers of some published messages to a Delivery. n may be nil.
+func (n *Notifier) Expect(messages []command.Message, d *pubsub.Delivery) {
+	x := n.exchange()
+	for i := 0; x != nil && i < len(messages); i++ {
+		x.Expect(&pubsub.Message{Topic: topicOfMessage(&messages[i]), Name: messages[i].Channel}, d)
+	}
+}
+
+func topicOfMessage(m *command.Message) pubsub.Topic {
+	if m.Shard {
+		return pubsub.Shard
+	}
+	return pubsub.Channel
+}
+
+// Tag pairs the events and messages of one write with their copies, and orders them.
 type Tag struct {
 	// ID is random. The IDs of the events count up from it, and those of the messages count down. 0: there are no copies.
 	ID   uint64
@@ -153,22 +202,24 @@ func (n *Notifier) NewTag(messages []command.Message) Tag {
 	return Tag{ID: 1<<62 + rand.Uint64N(1<<63)} // far from 0 in both directions
 }
 
-// Notify publishes the events of one write.
-func (n *Notifier) Notify(events []command.Event, tag Tag) {
-	for i, event := range events {
-		n.notify(event.Name, event.Key, Tag{tag.at(2 * i), tag.Copy, tag.Order})
+// Publish publishes the events and messages of one write, each message at its place among the events. n may be nil.
+func (n *Notifier) Publish(events []command.Event, messages []command.Message, tag Tag) {
+	if n.exchange() == nil {
+		return
 	}
-}
-
-// Publish publishes the messages of one write's scripts. REQUIRES: Attach was called.
-func (n *Notifier) Publish(messages []command.Message, tag Tag) {
-	for i, m := range messages {
-		topic := pubsub.Channel
-		if m.Shard {
-			topic = pubsub.Shard
+	next := 0
+	notifyUntil := func(end int) {
+		for ; next < min(end, len(events)); next++ {
+			n.notify(events[next].Name, events[next].Key, Tag{tag.at(2 * next), tag.Copy, tag.Order})
 		}
-		n.hub.Load().Publish(&pubsub.Message{Topic: topic, Name: m.Channel, Payload: m.Payload, ID: tag.at(-1 - i), Copy: tag.Copy})
 	}
+	for i := range messages {
+		m := &messages[i]
+		notifyUntil(m.Place)
+		sent := pubsub.Message{Topic: topicOfMessage(m), Name: m.Channel, Payload: m.Payload, ID: tag.at(-1 - i), Copy: tag.Copy, Order: tag.Order}
+		n.hub.Load().Publish(&sent, nil)
+	}
+	notifyUntil(len(events))
 }
 
 // notify publishes an event in its two channels, which take two IDs.
@@ -179,7 +230,7 @@ func (n *Notifier) notify(name string, key object.KeyRef, tag Tag) {
 	}
 	db := strconv.Itoa(int(key.DB))
 	publish := func(channel, payload []byte, id uint64) {
-		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: payload, ID: id, Copy: tag.Copy, Order: tag.Order})
+		h.Publish(&pubsub.Message{Topic: pubsub.Channel, Event: true, Name: channel, Payload: payload, ID: id, Copy: tag.Copy, Order: tag.Order}, nil)
 	}
 	if n.byKey.Load() {
 		publish(append([]byte("__keyspace@"+db+"__:"), key.Name...), []byte(name), tag.at(0))

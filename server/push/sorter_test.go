@@ -95,6 +95,27 @@ func TestCopiesOfEventsAreSorted(t *testing.T) {
 	})
 }
 
+func TestSpanningEventWaitsForALaterRound(t *testing.T) {
+	withSortingHub(t, func(h *sortingHub) {
+		h.sorter.beginRound = func(done func()) { time.AfterFunc(time.Millisecond, done) }
+		spanning := func(name string, at object.HLC) *pubsub.Message {
+			m := eventOf("k", name, at, false)
+			m.Order.Spanning = true
+			return m
+		}
+		h.receive(spanning("b", 2), false)
+		h.receive(spanning("d", 4), false) // the first round has begun
+		if clients := h.receive(&pubsub.Message{Topic: pubsub.Channel, Name: []byte("news"), Payload: []byte("plain")}, true); clients != 1 {
+			t.Errorf("a held message counts %d clients", clients)
+		}
+		h.receive(eventOf("k", "a", 1, false), false)
+		h.wantAfter(0, "a")
+		h.wantAfter(time.Millisecond, "b")
+		h.receive(eventOf("k", "c", 3, false), false)
+		h.wantAfter(time.Millisecond, "c d plain")
+	})
+}
+
 func TestHeldEventOwnsItsBytes(t *testing.T) {
 	withSortingHub(t, func(h *sortingHub) {
 		event := eventOf("k", "a", 1, true)

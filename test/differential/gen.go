@@ -115,6 +115,9 @@ func (g *generator) step(conn int) Step {
 	if c.multi && s.name() == "HELLO" {
 		s = Step{Args: []string{"PING"}} // see the reason "switch"
 	}
+	if c.multi && preparesCommands(s) {
+		s = Step{Args: []string{"PING"}} // after WATCH, EXEC would refuse the queue, and the servers' keys would differ from then on
+	}
 	if g.port.inOneSlot() && c.multi && !oneSlot(append([]string{watchTag}, keysOf(s.command())...)) {
 		s = Step{Args: []string{"PING"}} // a cluster client keeps a transaction in one slot
 	}
@@ -123,6 +126,13 @@ func (g *generator) step(conn int) Step {
 	}
 	c.follow(s)
 	return s
+}
+
+// preparesCommands reports whether a step may change how the later commands of a MULTI run.
+func preparesCommands(s Step) bool {
+	words := strings.ToUpper(strings.Join(s.Args[:min(len(s.Args), 2)], " "))
+	return s.name() == "AUTH" || strings.HasSuffix(s.name(), "SUBSCRIBE") ||
+		slices.Contains([]string{"CLIENT TRACKING", "CLIENT CACHING", "CONFIG SET", "ACL SETUSER", "ACL DELUSER"}, words)
 }
 
 // drawNear often stays with the key of the last command: writes of one key that come together may be run as one.

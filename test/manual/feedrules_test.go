@@ -49,7 +49,7 @@ func (f feedRig) flushes() {
 	f.data.want("QUEUED", "set before v")
 	f.data.want("QUEUED", "flushall")
 	f.data.want(`OK \+OK`, "exec")
-	f.awaitEntry("set db 0 key by-multi .* flush db 0 ")
+	f.awaitEntry("del db 0 key by-multi")
 	f.feed.want("logout", "xinfo groups "+feedStream)
 }
 

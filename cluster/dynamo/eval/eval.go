@@ -48,6 +48,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	r.Exec.In.NewFirst = en.Place.NewFirst()
 	r.Exec.In.Ordered = r.InRegister() && !r.Exec.In.Bypass && (r.Exec.In.First || en.Opts.UpgradeFinished())
 	r.Exec.In.Contested = en.Contested(r, hlc)
+	r.Exec.In.FollowsSpan = en.FollowsSpan(hlc)
 	changed := r.Exec.Step(r.Op, stamp, en.Host.Random())
 	if err := r.WantsMore(); err != nil {
 		return object.Stamp{}, err

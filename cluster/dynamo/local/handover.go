@@ -11,11 +11,12 @@ import (
 
 // A new primary runs writes while the events and records of the former primary may still be on their way. No command waits for these.
 // This file tells the subscribers' nodes and the feed's relay when they have to wait.
-// See docs/design/fanout.md#the-order-of-events and docs/design/feed.md#a-change-of-the-primary.
+// See docs/design/fanout.md#the-order-of-events-and-messages and docs/design/feed.md#a-change-of-the-primary.
 
 // handover is what a partition remembers of the writes that other primaries have run.
 type handover struct {
 	foreign object.HLC       // the latest stamp of such a write
+	spanned object.HLC       // the latest stamp of a transaction over several slots
 	records *outbox.Handover // nil until a record of another owner is stored
 }
 
@@ -35,6 +36,11 @@ func (en *Env) Contested(r *request.Call, stamp object.HLC) bool {
 	}
 	// The last write of a silent primary may have reached only a third replica.
 	return slices.ContainsFunc(en.Place.IDs[:max(en.Place.Self, 0)], en.isSilent)
+}
+
+// FollowsSpan returns object.Input.FollowsSpan for a write with a stamp.
+func (en *Env) FollowsSpan(stamp object.HLC) bool {
+	return en.handover.spanned.Add(object.ContestMillis) > stamp
 }
 
 func (en *Env) isSilent(id object.NodeID) bool {
@@ -80,6 +86,9 @@ func (en *Env) noteWrite(m *wire.Write) {
 // noteEntry is called before this node stores the rows of an entry. The stamp and the record of a transaction over several slots are made
 // by its coordinator.
 func (en *Env) noteEntry(e *wire.Entry) {
+	if e.Span != nil {
+		en.handover.spanned = max(en.handover.spanned, e.Last)
+	}
 	switch r := e.Record; {
 	case e.Span == nil && e.Stamp.Node != en.Opts.ID:
 		en.handover.foreign = max(en.handover.foreign, e.Last)

@@ -153,7 +153,7 @@ type Discoverer interface {
 
 // Concluder is the type of Needs.Effects.
 type Concluder interface {
-	// Concludes reports whether the latest evaluation has left anything for Conclude to do.
+	// Concludes reports whether the latest evaluation has such effects.
 	Concludes() bool
 	// Conclude is called once the operation has succeeded, before its reply is sent.
 	Conclude()

@@ -123,9 +123,13 @@ func (d *Lateness) peerLocked(id object.NodeID) *peer {
 
 // Sending must precede each message that an operation waits for.
 func (d *Lateness) Sending(to object.NodeID, m wire.Message) {
-	if !wire.IsRequest(m) || m.Head().ID == 0 {
-		return
+	if wire.IsRequest(m) && m.Head().ID != 0 {
+		d.Expect(to)
 	}
+}
+
+// Expect makes a peer owe a reply. The reply to a probe is enough.
+func (d *Lateness) Expect(to object.NodeID) {
 	if open := d.peer(to).open.Add(1); open == 1 {
 		d.o.NeedTick()
 	}

@@ -211,8 +211,8 @@ func TestLinearTransactionIsOneOperation(t *testing.T) {
 		wantEach(c, []exchange{
 			{"CONSISTENCY LINEAR", "OK"},
 			{"MULTI", "OK"}, {"INCR k", "QUEUED"}, {"DBSIZE", "QUEUED"}, {"INCR k", "QUEUED"},
-			{"EXEC", "-EXECABORT Transaction discarded because of: at LINEAR, 'dbsize' must come after all commands on keys"},
-			{"MULTI", "OK"}, {"INCR k", "QUEUED"}, {"PUBLISH news k", "QUEUED"}, {"INCR k", "QUEUED"}, {"KEYS none", "QUEUED"}, {"EXEC", "[:1 :0 :2 []]"},
+			{"EXEC", "[:1 :1 :2]"},
+			{"MULTI", "OK"}, {"INCR k", "QUEUED"}, {"PUBLISH news k", "QUEUED"}, {"INCR k", "QUEUED"}, {"KEYS none", "QUEUED"}, {"EXEC", "[:3 :0 :4 []]"},
 		})
 	})
 }

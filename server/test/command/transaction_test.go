@@ -2,7 +2,10 @@ package command_test
 
 import (
 	"errors"
+	"fmt"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -231,5 +234,61 @@ func TestWatchesOfOneMissingKey(t *testing.T) {
 		early.WantPipelined("OK; OK; nilarray", "WATCH k; MULTI; EXEC")
 		late.WantPipelined("OK; []", "MULTI; EXEC")
 		gone.WantPipelined("OK; []", "MULTI; EXEC")
+	})
+}
+
+// No other client comes between the commands of a MULTI, or between them and the comparison of the watched keys.
+func TestNothingDividesAMulti(t *testing.T) {
+	onEachLayout(t, func(t *testing.T, _ bool, dial func(int) *servertest.Client) {
+		for i, between := range []string{"DBSIZE", "INFO server", "KEYS none", "CLIENT ID", "PUBLISH news x", "EVAL return(redis.call('incr','v')) 0; PUBLISH news x"} {
+			const workers, each = 4, 5
+			key := fmt.Sprint("n", i)
+			var wg sync.WaitGroup
+			for w := range workers {
+				c := dial(w % 2)
+				wg.Go(func() {
+					for done := 0; done < each; {
+						c.Want("OK", "WATCH", key)
+						n, _ := strconv.Atoi(c.Do("GET", key).Str)
+						if reply := c.Exec(append(strings.Split(between, "; "), fmt.Sprint("SET ", key, " ", n+1))...); !reply.IsNil() {
+							done++
+						}
+					}
+				})
+			}
+			wg.Wait()
+			if got := dial(0).Do("GET", key).Str; got != strconv.Itoa(workers*each) {
+				t.Errorf("with %s, the counter is %s", between, got)
+			}
+		}
+	})
+}
+
+// The replies are those of Redis 8, except for the two refusals.
+func TestServerCommandsInMulti(t *testing.T) {
+	onEachLayout(t, func(t *testing.T, _ bool, dial func(int) *servertest.Client) {
+		c, other := dial(0), dial(1)
+		want := func(reply, queue string) {
+			t.Helper()
+			if got := servertest.Show(c.Exec(strings.Split(queue, "; ")...)); got != reply {
+				t.Errorf("%s\n got: %s\nwant: %s", queue, got, reply)
+			}
+		}
+		want(`[:0 nil OK :1 PONG ["a"] "a" OK :2 :0]`, "DBSIZE; RANDOMKEY; SET a 1; DBSIZE; PING; KEYS *; RANDOMKEY; SET b 1; DBSIZE; PUBLISH news x")
+		want(`[["0" ["b"]] -ERR syntax error -ERR invalid cursor "1"]`, "SCAN 0 MATCH b COUNT 1000; FLUSHDB NOW; SCAN x; GET a")
+		want(`["1" OK nil OK :1]`, "GET a; FLUSHDB; GET a; SET c 1; DBSIZE")
+		want(`[["c"] OK :0]`, "KEYS *; FLUSHALL; DBSIZE")
+		want(`[OK OK :0 OK :1]`, "SET d 1; SELECT 4; DBSIZE; SELECT 3; DBSIZE")
+
+		c.Want("OK", "WATCH", "d")
+		other.Want(":2", "INCR", "d")
+		want("nilarray", "CLIENT SETNAME early; FLUSHDB")
+		c.Want("nil", "CLIENT", "GETNAME")
+		c.Want("OK", "WATCH", "d")
+		want("-EXECABORT Transaction discarded because of: after WATCH, 'config|set' must come after all commands on keys", "CONFIG SET maxmemory 1; INCR d")
+		want("-EXECABORT Transaction discarded because of: 'acl|setuser' must come before all scripts, or after all commands on keys",
+			"EVAL return(redis.call('incr','d')) 0; ACL SETUSER default -incr; GET d")
+		c.Want("OK", "WATCH", "d")
+		want(`["2" OK]`, "GET d; ACL SETUSER nobody")
 	})
 }

@@ -3,39 +3,23 @@ package script_test
 import (
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/command"
-	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
 // Each message of a script is sent once, by whichever node ran it, and none of a script that was ended.
 func TestScriptsPublish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var mu sync.Mutex
-		sent := make(map[string]int)
-		listen := func(r *servertest.Server) { // in place of the server's own way
-			r.Options.Scripts.SetServices(command.Services{
-				Publish: func(shard bool, channel, payload []byte) {
-					mu.Lock()
-					defer mu.Unlock()
-					sent[fmt.Sprintf("%s %s %v", channel, payload, shard)]++
-				},
-				Subscribers: func(_ bool, channel []byte) int { return len(channel) },
-			})
+		var subscriber *servertest.Client
+		listen := func(r *servertest.Server) {
+			subscriber = r.DialForward()
+			subscriber.Do("SUBSCRIBE", "news")
 		}
-		once := func(message string) {
+		once := func(payload string) {
 			t.Helper()
-			mu.Lock()
-			defer mu.Unlock()
-			if len(sent) != 1 || sent[message] != 1 {
-				t.Errorf("sent %v, want %s once", sent, message)
-			}
-			clear(sent)
+			subscriber.Next(fmt.Sprintf(`["message" "news" %q]`, payload))
 		}
 		const publish = "redis.call('incr', 'n') return redis.call('publish', 'news', ARGV[1])"
 		try := func(where string, r *servertest.Server) {
@@ -45,32 +29,27 @@ func TestScriptsPublish(t *testing.T) {
 				if key == "-" {
 					args = []string{"EVAL", publish, "0", where + key}
 				}
-				c.Want(":4", args...)
-				once("news " + where + key + " false")
+				c.Want(":1", args...)
+				once(where + key)
 				c.Do("MULTI")
 				c.Do(args...)
 				c.Do("SET", "n", "1")
-				c.Want("[:4 OK]", "EXEC")
-				once("news " + where + key + " false")
+				c.Want("[:1 OK]", "EXEC")
+				once(where + key)
 			}
-			c.Want(":1", "EVAL", "return redis.call('publish', 'a', 'no key')", "0")
-			once("a no key false")
-			c.Do("EVAL", "redis.call('publish', 'a', 'then fails') error('x')", "0") // as writes before an error, it stays
-			once("a then fails false")
-			c.Do("EVAL", "for i = 1, 1e6 do redis.call('publish', 'a', ARGV[1]) end", "0", strings.Repeat("x", 1<<20))
-			mu.Lock()
-			if len(sent) > 0 {
-				t.Errorf("a script that was ended sent %d messages", len(sent))
-			}
-			mu.Unlock()
+			c.Want(":1", "EVAL", "return redis.call('publish', 'news', 'no key')", "0")
+			once("no key")
+			c.Do("EVAL", "redis.call('publish', 'news', 'then fails') error('x')", "0") // as writes before an error, it stays
+			once("then fails")
+			c.Do("EVAL", "for i = 1, 1e6 do redis.call('publish', 'news', ARGV[1]) end", "0", strings.Repeat("x", 1<<20))
+			c.Do("PUBLISH", "news", "end")
+			once("end")
 		}
-		alone := servertest.NewServer(t, func(o *server.Options) { o.Scripts = script.NewEngine(script.Options{}) })
+		alone := servertest.NewServer(t)
 		listen(alone)
 		try("alone", alone)
 		w := servertest.NewCluster(t, 5, 3)
-		for _, r := range w.Servers {
-			listen(r)
-		}
+		listen(w.Servers[0])
 		for i, r := range w.Servers {
 			try(fmt.Sprint("node", i+1), r)
 		}

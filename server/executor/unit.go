@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// unit holds the operations of a segment that run as one atomic step.
+// unit holds the operations of a transaction that run as one atomic step.
 type unit struct {
 	step    Step
 	ops     []command.Op
@@ -14,13 +14,13 @@ type unit struct {
 	results []*Result // one for each of ops
 }
 
-// Run runs the operations of Plans[from:to], and waits for their results. They are atomic together, or slot by slot if BySlot says so.
-// The first call also compares the watched keys. The options are those of RunScript.
+// Run compares the watched keys, runs all operations, and waits for their results. That is one atomic step, unless Route has chosen to run
+// slot by slot. The options are those of RunScript.
 //
 // If ok is false, abort is the reply to the whole transaction: nil if a watched key has changed, and otherwise an error.
-func (tx *Transaction) Run(from, to int, options command.Options) (abort resp.Value, ok bool) {
-	plans := tx.Plans[from:to]
-	tx.track(plans) // not in Plan, since an earlier segment may have changed CLIENT TRACKING
+func (tx *Transaction) Run(options command.Options) (abort resp.Value, ok bool) {
+	plans := tx.Plans
+	tx.Track(len(plans))
 	units := tx.units(plans)
 	if tx.x.yieldsToWaiters() {
 		for _, u := range units {
@@ -35,7 +35,6 @@ func (tx *Transaction) Run(from, to int, options command.Options) (abort resp.Va
 	if !ok {
 		return abort, false
 	}
-	tx.begun = true
 	tx.invalidateWrites(plans)
 	for i := range plans {
 		p := &plans[i]
@@ -47,7 +46,7 @@ func (tx *Transaction) Run(from, to int, options command.Options) (abort resp.Va
 	return abort, true
 }
 
-// units returns the units of a segment. There are several only with BySlot, in the order in which their slots first appear.
+// units returns the units of the transaction. There are several only with BySlot, in the order in which their slots first appear.
 func (tx *Transaction) units(plans []Plan) (all []*unit) {
 	index := make(map[object.Slot]*unit)
 	unitOf := func(slot object.Slot) *unit {
@@ -62,10 +61,14 @@ func (tx *Transaction) units(plans []Plan) (all []*unit) {
 		return u
 	}
 	if len(tx.watched) > 0 {
-		unitOf(0) // the keys are compared even if the segment has no operation
+		unitOf(0) // the keys are compared even if the transaction has no operation
 	}
+	carries := tx.carriesMessages()
 	for i := range plans {
 		p := &plans[i]
+		if carries {
+			unitOf(0).carryMessages(p)
+		}
 		if p.Op != nil {
 			unitOf(p.at.Slot).add(p.Invocation, p.Op, &p.Result)
 		}
@@ -86,14 +89,24 @@ func (u *unit) add(c Invocation, op command.Op, result *Result) {
 	u.step.write = u.step.write || c.Command.Write
 }
 
-// runOne runs the only unit of a segment.
+// carryMessages makes the messages of a command without keys a part of the unit's write.
+func (u *unit) carryMessages(p *Plan) {
+	switch {
+	case p.Keyless != nil && len(command.MessagesOf(p.Keyless)) > 0: // the script runs again, as one of the operations
+		p.Op, p.Keyless = p.Keyless, nil
+	case p.message.Args != nil:
+		p.Published = true
+		u.ops = append(u.ops, command.NewPublication(p.message))
+		u.body.commands = append(u.body.commands, p.message)
+		u.results = append(u.results, &p.Result)
+	}
+}
+
+// runOne runs the only unit.
 func (tx *Transaction) runOne(u *unit, options command.Options) (abort resp.Value, ok bool) {
-	whole, first := len(tx.watched) > 0 || len(u.ops) == len(tx.Plans) || tx.linear, !tx.begun
 	tx.start(u, options)
 	tx.x.Settle()
-	// The error of a transaction over several slots may say that nothing was written. Then nothing may be published either.
-	whole = whole || first && (tx.at.Several && !tx.bySlot || u.step.Partitions() > 0)
-	return tx.distribute(u, whole)
+	return tx.distribute(u, true)
 }
 
 // start starts a unit. It takes the watched keys along, unless they are compared already.
