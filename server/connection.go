@@ -189,7 +189,6 @@ func resetCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	s.buffers.SetExempt(false)
 	s.sync = export.Request{}
 	s.reply, s.readOnly, s.plain = replyOn, false, false
-	s.exec.ForgetWrites()
 	s.exec.Order = ""
 	s.turn()
 	s.exec.Levels.SetOwn(consistency.Levels{})

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -80,13 +81,16 @@ func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case alone:
 		return reply(0, 0)
 	case !wrote:
-		return reply(1, 0)
+		return reply(1, replicasAmong(s.exec.Topology.FewestAlive()))
 	case w.local == 0 && w.replicas == 0:
 		return reply(0, 0)
 	}
-	copies := s.syncWrites(max(w.replicas, 1), w.ms)
-	return reply(min(copies, 1), copies)
+	copies := s.syncWrites(w.copies(), w.ms)
+	return reply(min(copies, 1), replicasAmong(copies))
 }
+
+// replicasAmong returns how Redis would count some copies of a write. The first copy stands for Redis's primary, whichever node has it.
+func replicasAmong(copies int) int { return max(copies-1, 0) }
 
 // listedReplicas returns how many replicas a standalone node lists in its slot map. A listed replica is the node itself, so it has every write.
 func (s *session) listedReplicas() int {
@@ -250,9 +254,9 @@ func (r *syncRound) far(id object.NodeID) bool {
 	return slices.ContainsFunc(t.Members, func(m topology.Member) bool { return m.Node == id && m.DC != t.Members[t.SelfIndex].DC })
 }
 
-// waitCommand is WAIT numreplicas timeout. It returns how many replicas, primaries included, hold what the connection has written
-// since its last WAIT; if it has written nothing since then, the writes before count. The number is never too high. A standalone
-// node counts only the replica that it lists.
+// waitCommand is WAIT numreplicas timeout. It returns how many replicas besides the primary have the connection's writes since its
+// last WAIT; if it has written nothing since then, the writes before count. The number is never too high. A standalone node counts only
+// the replica that it lists.
 func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	w, bad := parseWait(args)
 	if bad != "" {
@@ -261,7 +265,7 @@ func waitCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if s.exec.Topology.Standalone() {
 		return resp.Int(int64(s.listedReplicas()))
 	}
-	return resp.Int(int64(s.exec.CountReplicas(w.replicas, w.ms)))
+	return resp.Int(int64(replicasAmong(s.exec.CountReplicas(w.copies(), w.ms))))
 }
 
 // waitInScript is WAIT or WAITAOF in a script. As in Redis, it returns at once. It counts no copy, because the script's writes are stored
@@ -279,6 +283,9 @@ func waitInScript(cmd *resp.Command, args [][]byte) resp.Value {
 
 // waitArgs are the arguments of WAIT or WAITAOF.
 type waitArgs struct{ local, replicas, ms int64 }
+
+// copies returns how many copies of a write the client wants: see replicasAmong.
+func (w waitArgs) copies() int64 { return min(max(w.replicas, 0), math.MaxInt32) + 1 }
 
 func parseWait(args [][]byte) (w waitArgs, bad resp.Error) {
 	var ok bool

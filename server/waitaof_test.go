@@ -68,16 +68,16 @@ func TestWaitAOFOverNodes(t *testing.T) {
 		}
 		c := w.Servers[0].DialForward()
 		for want, third := range map[string]func() *server.LogSyncer{
-			"[:1 :3]": func() *server.LogSyncer { return old(3, nil) },
-			"[:1 :2]": func() *server.LogSyncer { return old(3, errors.New("the disk fails")) },
+			"[:1 :2]": func() *server.LogSyncer { return old(3, nil) },
+			"[:1 :1]": func() *server.LogSyncer { return old(3, errors.New("the disk fails")) },
 		} {
 			c.Want("OK", "AT", "ALL", "SET", "k", "v")
 			others.Store(&[]*server.LogSyncer{old(2, nil), third()})
-			c.Want(want, "WAITAOF", "1", "3", "0")
+			c.Want(want, "WAITAOF", "1", "2", "0")
 		}
 		c.Want("OK", "AT", "ALL", "SET", "k", "v")
 		others.Store(&[]*server.LogSyncer{server.NewLogSyncer(2, nil), old(9, nil)}) // one has restarted, and one is no member
-		c.Want("[:1 :1]", "WAITAOF", "1", "3", "0")
+		c.Want("[:1 :0]", "WAITAOF", "1", "2", "0")
 	})
 }
 
@@ -101,10 +101,10 @@ func TestWaitAOFAsksOnlyReplicas(t *testing.T) {
 		homes, other := w.ReplicasOf("k")
 		for _, r := range w.Servers {
 			c := r.DialForward()
-			for node, want := range map[int]string{other: "[:1 :3]", homes[1]: "[:1 :2]"} {
+			for node, want := range map[int]string{other: "[:1 :2]", homes[1]: "[:1 :1]"} {
 				failing.Store(int64(node + 1))
 				c.Want("OK", "AT", "ALL", "SET", "k", "v")
-				c.Want(want, "WAITAOF", "1", "3", "0")
+				c.Want(want, "WAITAOF", "1", "2", "0")
 				if n := syncs.Swap(0); n != 3 {
 					t.Errorf("%d nodes have synced", n)
 				}
@@ -145,22 +145,22 @@ func TestWaitAOFWithAReplicaDown(t *testing.T) {
 		<-time.After(time.Second)
 		lost.Want("[:0 :0]", "WAITAOF", "1", "0", "0") // the dead node may be the replica that has acknowledged
 		for _, c := range clients {
-			c.Want("[:1 :2]", "WAITAOF", "1", "2", "0") // it went down after the write
+			c.Want("[:1 :1]", "WAITAOF", "1", "1", "0") // it went down after the write
 			c.Want("OK", "SET", "k", "v")
-			c.Want("[:1 :2]", "WAITAOF", "1", "3", "0")
+			c.Want("[:1 :1]", "WAITAOF", "1", "2", "0")
 			c.Want("OK", "AT", "ONE", "SET", "k", "v")
-			c.Want("[:1 :1]", "WAITAOF", "1", "0", "0")
+			c.Want("[:1 :0]", "WAITAOF", "1", "0", "0")
 			for i := range 40 {
 				c.Want("OK", "SET", "{k}"+strconv.Itoa(i), "v")
 			}
-			c.Want("[:1 :2]", "WAITAOF", "1", "2", "0")
+			c.Want("[:1 :1]", "WAITAOF", "1", "1", "0")
 
 			c.Want(":1", "AT", "ONE", "HSET", "{k}h", "a", "1")
 			c.Want(":1", "HSET", "{k}h", "b", "1")
-			c.Want(":1", "WAIT", "2", "0") // the second write does not carry the first field
+			c.Want(":0", "WAIT", "1", "0") // the second write does not carry the first field
 			c.Want(":1", "DEL", "{k}h")
-			c.Want(":2", "WAIT", "2", "0")
-			c.Want("[:1 :1]", "WAITAOF", "1", "2", "0") // it covers the writes before the WAIT too
+			c.Want(":1", "WAIT", "1", "0")
+			c.Want("[:1 :0]", "WAITAOF", "1", "1", "0") // it covers the writes before the WAIT too
 		}
 	})
 }
@@ -191,10 +191,11 @@ func TestWaitAOFWaitsForNoMoreThanAsked(t *testing.T) {
 			return nil
 		})
 		c := w.Dial(0)
+		c.Want("[:1 :2]", "WAITAOF", "1", "2", "0") // there was no write
 		for _, x := range []struct {
 			args, want string
 			within     time.Duration
-		}{{"1 0 0", "[:1 :1]", 0}, {"1 1 0", "[:1 :1]", 0}, {"1 3 100", "[:1 :2]", 100 * time.Millisecond}, {"1 3 0", "[:1 :3]", 2 * time.Second}} {
+		}{{"1 0 0", "[:1 :0]", 0}, {"1 2 100", "[:1 :1]", 100 * time.Millisecond}, {"1 2 0", "[:1 :2]", 2 * time.Second}} {
 			c.Want("OK", "SET", "k", "v")
 			began := time.Now()
 			c.WantPipelined(x.want, "WAITAOF "+x.args)
@@ -214,7 +215,7 @@ func TestWaitAOFOfManyClients(t *testing.T) {
 		for range 200 {
 			c := w.Dial(other)
 			c.Want("OK", "AT", "ALL", "SET", "k", "v")
-			clients.Go(func() { c.Want("[:1 :3]", "WAITAOF", "1", "3", "0") })
+			clients.Go(func() { c.Want("[:1 :2]", "WAITAOF", "1", "2", "0") })
 		}
 		synctest.Wait()
 		close(release)

@@ -94,7 +94,6 @@ var inCluster = []difference{
 		text: "On the cluster port, these commands and SCAN cover only the slots of one node. Use the forwarding port."},
 	{subject: "Pub/sub", commands: "publish pubsub", page: "docs/pubsub.md",
 		text: "On the cluster port, the replies count only the subscribers of one node. Messages reach all nodes that are up."},
-	{subject: "WAIT", commands: "wait", page: "docs/commands.md#wait", text: "The reply counts the primary too. A standalone node returns 0."},
 }
 
 func evicts(m *master) bool {

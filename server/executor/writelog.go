@@ -250,15 +250,12 @@ func (x *Executor) FirstWrite() (at int64, ok bool) { return x.writes.since, len
 // Acknowledged returns the fewest replicas that have acknowledged one of the writes since FirstWrite.
 func (x *Executor) Acknowledged() int { return x.writes.acked }
 
-// ForgetWrites empties the log of writes, for RESET.
-func (x *Executor) ForgetWrites() { x.writes = writeLog{} }
-
 // CountReplicas returns how many replicas have the connection's writes since the last call, or its earlier writes if there were none since.
 // It may undercount, but never overcounts. It waits for want replicas for at most timeoutMs; 0 means the timeout of any operation.
 func (x *Executor) CountReplicas(want, timeoutMs int64) int {
 	w := &x.writes
 	if len(w.last) == 0 {
-		return 0
+		return x.Topology.FewestAlive() // as in Redis, because cluster clients send WAIT to all primaries and take the lowest reply
 	}
 	x.confirm(want, timeoutMs, false)
 	w.waited = true

@@ -125,7 +125,7 @@ func deliberate() []Reason {
 			return e.Port == RingDefault && e.is("HELLO") && e.sameKind() &&
 				anonymous(e.Redis, "mode").key() == anonymous(e.Rondo, "mode").key()
 		}},
-		{Name: "copies", Text: "WAIT on a ring of several counts the primary too", Match: func(e Exchange) bool {
+		{Name: "copies", Text: "WAIT counts the replicas of a ring, and the control has none", Match: func(e Exchange) bool {
 			return e.Port.onRing() && e.is("WAIT") && e.sameKind()
 		}},
 		{Name: "aborted", Text: "an EXEC that is lost anyway: a cluster tells of its slots first", Match: func(e Exchange) bool {

@@ -29,7 +29,7 @@ func TestLevelsWithOneDead(t *testing.T) {
 func levelsOfAKey(c *whole.Cluster, forwarded, direct *whole.Client, key string) {
 	const refusal = "UNAVAILABLE need 3 of 3 replicas, 2 reachable"
 	expectReply(c, forwarded, "OK", "SET "+key+" first")
-	expectReply(c, forwarded, "2", "WAIT 3 100")
+	expectReply(c, forwarded, "1", "WAIT 2 100")
 	for _, level := range []string{"ONE", "ANY", "TWO", "QUORUM"} {
 		expectReply(c, forwarded, "OK", "AT "+level+" SET "+key+" "+level)
 		expectReply(c, forwarded, level, "AT "+level+" GET "+key)
@@ -44,7 +44,7 @@ func levelsOfAKey(c *whole.Cluster, forwarded, direct *whole.Client, key string)
 	}
 	expectReply(c, forwarded, "QUORUM", "AT ONE GET "+key)
 	expectReply(c, forwarded, "OK", "AT ONE SET "+key+" last")
-	if got := replyTo(c, forwarded, "WAIT 3 100"); got != "1" && got != "2" { // WAIT may undercount
+	if got := replyTo(c, forwarded, "WAIT 2 100"); got != "0" && got != "1" { // WAIT may undercount
 		c.Failf("WAIT after a write at ONE has returned %q", got)
 	}
 }

@@ -227,6 +227,15 @@ func (t *Topology) Member(id string) *Member {
 	return nil
 }
 
+// FewestAlive returns the lowest number of living replicas that any partition has.
+func (t *Topology) FewestAlive() int {
+	fewest := t.places[0].Alive
+	for _, p := range t.places {
+		fewest = min(fewest, p.Alive)
+	}
+	return int(fewest)
+}
+
 // Alive returns the number of reachable members.
 func (t *Topology) Alive() (n int) {
 	for i := range t.Members {

@@ -251,13 +251,13 @@ func TestLinearWithoutAMajority(t *testing.T) {
 		homes, _ := w.ReplicasOf("k")
 		r := w.Servers[homes[0]]
 		c := r.DialForward()
-		wantEach(c, []exchange{{"CONSISTENCY LINEAR", "OK"}, {"RPUSH k a", ":1"}, {"WAIT 2 0", ":2"}, {"WAIT 3 5000", ":3"}})
+		wantEach(c, []exchange{{"CONSISTENCY LINEAR", "OK"}, {"RPUSH k a", ":1"}, {"WAIT 1 0", ":1"}, {"WAIT 2 5000", ":2"}})
 		w.Muted[homes[1]].Store(true)
 		w.Muted[homes[2]].Store(true)
 		var clients sync.WaitGroup
 		for _, words := range []string{"LLEN k", "RPUSH k b", "BLPOP k 0.01", "XREAD BLOCK 1 STREAMS {k}x 0"} {
 			c, redirected := r.DialForward(), r.DialCluster()
-			clients.Go(func() { wantEach(c, []exchange{{"AT LINEAR " + words, "-" + errNoMajority}, {"WAIT 0 1", ":0"}}) })
+			clients.Go(func() { wantEach(c, []exchange{{"AT LINEAR " + words, "-" + errNoMajority}, {"WAIT 0 1", ":2"}}) })
 			clients.Go(func() { wantEach(redirected, []exchange{{"AT LINEAR " + words, "-CLUSTERDOWN " + errNoMajority}}) })
 		}
 		clients.Wait()

@@ -323,8 +323,8 @@ func TestEffectsOfTransactions(t *testing.T) {
 		c, listener := r.DialRESP3(r.ForwardAddr), far.DialForward()
 		listener.Do("PSUBSCRIBE", "__key*")
 		c.Want(":1", "AT", "ONE", "MSETNX", "a", "1", "b", "2")
-		c.Want(":2", "WAIT", "0", "0") // the level was raised
-		c.Want(":3", "WAIT", "3", "0")
+		c.Want(":1", "WAIT", "0", "0") // the level was raised
+		c.Want(":2", "WAIT", "2", "0")
 		c.Exec("RENAME a c", "DEL b")
 		listener.NextEvents("__keyspace@0__:a set", "__keyspace@0__:b set", "__keyspace@0__:a rename_from", "__keyspace@0__:c rename_to", "__keyspace@0__:b del")
 
@@ -557,7 +557,7 @@ func TestHotQueueBesideOtherTransactions(t *testing.T) {
 			case 3:
 				c.WantPrefix("-WRONGTYPE", "RPOPLPUSH", "b", "a")
 			case 4:
-				c.Want(":3", "WAIT", "3", "0")
+				c.Want(":2", "WAIT", "2", "0")
 			case 5:
 				c.Want("OK", "WATCH", "job:"+id)
 				c.Want(":1", "DEL", "job:"+id)
@@ -622,7 +622,7 @@ func TestPipelineOfSpans(t *testing.T) {
 		if runs := w.Nodes[0].Stats().Spans; runs > 10 {
 			t.Errorf("20 pipelined scripts ran as %d transactions", runs-1)
 		}
-		c.Want(":2", "WAIT", "0", "0")
+		c.Want(":1", "WAIT", "0", "0")
 
 		in = nil
 		for _, words := range [][]string{{"RPOPLPUSH", "b", "c"}, {"RENAME", "a", "c"}, {"GET", "c"}, {"RENAME", "a", "c"}, {"RENAME", "b", "c"}, {"LLEN", "c"}} {

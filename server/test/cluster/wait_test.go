@@ -16,29 +16,31 @@ func TestWaitOverNodes(t *testing.T) {
 		homes, other := w.ReplicasOf("k")
 		for _, node := range []int{other, homes[0], homes[2]} {
 			c := w.Servers[node].DialForward()
-			c.Want(":0", "WAIT", "3", "100") // there was no write
+			c.Want(":2", "WAIT", "2", "100") // there was no write
 			c.Want("OK", "SET", "k", "v")
-			c.Want(":3", "WAIT", "3", "1000")
-			c.Want(":3", "WAIT", "99", "1000")
+			c.Want(":2", "WAIT", "2", "1000")
+			c.Want(":2", "WAIT", "9223372036854775807", "1000")
 			c.Want("OK", "MSET", "a", "1", "b", "2", "c", "3", "d", "4")
-			c.Want(":3", "WAIT", "3", "1000")
+			c.Want(":2", "WAIT", "2", "1000")
 			c.Want("OK", "MULTI")
 			c.Want("QUEUED", "INCR", "n")
 			c.Want("QUEUED", "SET", "k", "w")
 			if got := servertest.Show(c.Do("EXEC")); got[0] != '[' {
 				t.Errorf("EXEC: %s", got)
 			}
-			c.Want(":3", "WAIT", "3", "1000")
+			c.Want(":2", "WAIT", "2", "1000")
 		}
 
 		c := w.Servers[other].DialForward()
 		w.Kill(homes[1], 2)
+		c.Want(":1", "WAIT", "2", "100")
 		c.Want("OK", "SET", "k", "x")
-		c.Want(":2", "WAIT", "3", "100")
+		c.Want(":1", "WAIT", "2", "100")
 		c.Want("OK", "AT", "ONE", "SET", "k", "x")
-		c.Want(":1", "WAIT", "1", "100") // the number of replicas that acknowledged the write
+		c.Want("RESET", "RESET")
+		c.Want(":0", "WAIT", "0", "100") // only one node has acknowledged the write
 		c.Want("OK", "SET", "{k}2", "x")
-		c.Want(":2", "WAIT", "3", "100") // the writes before the last WAIT do not count any more
+		c.Want(":1", "WAIT", "2", "100") // the writes before the last WAIT do not count any more
 		// The write with the fewest replicas counts, even if another one is on all three.
 		whole := ""
 		for i := 0; whole == ""; i++ {
@@ -50,10 +52,10 @@ func TestWaitOverNodes(t *testing.T) {
 		}
 		c.Want("OK", "SET", "k", "y")
 		c.Want("OK", "SET", whole, "y")
-		c.Want(":2", "WAIT", "3", "100")
+		c.Want(":1", "WAIT", "2", "100")
 		own := w.Servers[other].DialForward()
 		own.Want("OK", "SET", whole, "z")
-		own.Want(":3", "WAIT", "3", "100")
+		own.Want(":2", "WAIT", "2", "100")
 	})
 }
 
@@ -72,32 +74,32 @@ func TestWait(t *testing.T) {
 		r := newStubServer(t, view(3, 3))
 		c := r.DialForward()
 		key := keyOf(0)
-		c.Want(":0", "WAIT", "1", "100")
+		c.Want(":2", "WAIT", "0", "100")
 		c.Want("OK", "SET", key, "v")
-		c.Want(":2", "WAIT", "2", "100")
+		c.Want(":1", "WAIT", "1", "100")
 		if got := r.node.last(); got != "write QUORUM QUORUM" {
 			t.Errorf("what is known was asked for: %s", got)
 		}
 		// To confirm the third replica, WAIT reads from all three, and one is down.
 		r.node.fail(key, unavailable(2, 3, 3))
-		c.Want(":2", "WAIT", "3", "100")
+		c.Want(":1", "WAIT", "2", "100")
 		if got := r.node.last(); got != "read THREE THREE" {
 			t.Errorf("a third was looked for with %s", got)
 		}
 		r.node.fail(key, nil)
-		c.Want(":3", "WAIT", "9", "100")
+		c.Want(":2", "WAIT", "8", "100")
 		c.Want("OK", "AT", "ONE", "SET", key, "v")
-		c.Want(":1", "WAIT", "1", "100")
+		c.Want(":0", "WAIT", "0", "100")
 		// A read of two replicas might miss the one that holds the write, so WAIT reads from three.
-		c.Want(":3", "WAIT", "2", "100")
+		c.Want(":2", "WAIT", "1", "100")
 		if got := r.node.last(); got != "read THREE THREE" {
 			t.Errorf("a second was looked for with %s", got)
 		}
 		c.Want("OK", "AT", "ANY", "SET", key, "v")
-		c.Want(":0", "WAIT", "1", "100")
+		c.Want(":0", "WAIT", "0", "100")
 		r.node.fail(key, timedOut(1, 2))
 		c.Do("SET", key, "v")
-		c.Want(":1", "WAIT", "3", "100")
+		c.Want(":0", "WAIT", "2", "100")
 	})
 }
 
@@ -111,9 +113,9 @@ func TestWaitReturnsByItsTimeout(t *testing.T) {
 		w.Muted[replicas[2]-1].Store(true)
 		c.Want("OK", "SET", "k", "on two replicas")
 		began := time.Now()
-		c.Want(":2", "WAIT", "3", "100")
+		c.Want(":1", "WAIT", "2", "100")
 		if took := time.Since(began); took > 100*time.Millisecond {
-			t.Errorf("WAIT 3 100 took %v", took)
+			t.Errorf("WAIT 2 100 took %v", took)
 		}
 	})
 }
