@@ -66,6 +66,10 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 		return checkOwnLevels(cfg, s, d.Document, running)
 	}
 	restoring.Adopt = func(s *engine.Store) ([]string, error) {
+		clients, _ := n.store.LoadState(mapClientsState) // they stay connected. A damaged state counts as absent
+		if err := s.SaveState(mapClientsState, clients); err != nil {
+			return nil, err
+		}
 		return adoptCatalog(n.settings.own(), n.catalog.Snapshot(), s)
 	}
 	return restorer.New(restorer.Options{

@@ -147,7 +147,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	s.exec.Tracking.Flushes()
 	var err error
 	m, scope, level := s.presumedMap(oldmap.Forever), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
-	if len(m.Missing) > 0 {
+	if m.Plain || len(m.Missing) > 0 {
 		err = s.srv.node.FlushFor(m, scope, db, level)
 	} else {
 		err = s.srv.node.Flush(scope, db, level)

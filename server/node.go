@@ -67,6 +67,8 @@ type peers interface {
 	AskAll(q ask.Question, body []byte) [][]byte
 	// SlotMaps carries the questions about the slot maps of clients.
 	SlotMaps() *ask.Circular
+	// UpgradeFinished reports whether no member can run release 0.8 any more.
+	UpgradeFinished() bool
 	// SyncLogs and Silence serve WAITAOF.
 	SyncLogs(nodes []object.NodeID, timeout time.Duration) (next func() ([]byte, bool), stop func())
 	Silence(of object.NodeID) time.Duration
@@ -84,7 +86,7 @@ type Keyspace interface {
 }
 
 // scope returns the keys that a connection sees: in cluster mode the slots that its map gives to this node, otherwise all. So a client
-// that visits each node of its map covers each key once.
+// that visits each node of its map covers each key once. For a client without a map, keyspace.ClientMap widens the scope.
 func (f mode) scope(x *executor.Executor) keyspace.Scope {
 	switch {
 	case f != clusterMode:

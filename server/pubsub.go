@@ -52,8 +52,9 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 			return to.Value()
 		}
 	} else if slices.ContainsFunc(args[1:], push.MayMatchEvents) {
-		s.out.box.SetShare(s.eventShare())
-		whole = whole || s.exec.StaysLocal()
+		share := s.eventShare()
+		s.out.box.SetShare(share)
+		whole = share == nil || share.Local
 	}
 	s.out.box.Open()
 	s.out.box.Hold()
@@ -73,10 +74,11 @@ func (s *session) eventShare() *push.Share {
 	if old := s.out.box.Share(); old != nil && old.Local == local && s.out.box.Subscribed() {
 		return old // the oldest subscription knows the fewest primaries
 	}
-	return &push.Share{
-		History: s.srv.history, Layout: s.srv.opt.Layout, Local: local, Version: s.exec.Topology.Version,
-		Missing: s.presumedMap(oldmap.UntilFound).Missing,
+	m := s.presumedMap(oldmap.UntilFound)
+	if m.Plain {
+		return nil
 	}
+	return &push.Share{History: s.srv.history, Layout: s.srv.opt.Layout, Local: local, Version: s.exec.Topology.Version, Missing: m.Missing}
 }
 
 // unsubscribeCommand is UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. No message of a channel follows the reply.

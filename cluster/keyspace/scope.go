@@ -15,6 +15,8 @@ type ClientMap struct {
 	Missing []object.NodeID
 	// StandIns are the other primaries, in ascending order. If every primary may be missing, it has one of them.
 	StandIns []object.NodeID
+	// Plain says that the client has no slot map, and asks only this node. Every scope then covers all slots.
+	Plain bool
 }
 
 // CoversFor is Covers, and adds the slots of all missing primaries.
@@ -22,7 +24,7 @@ func (k *Keyspace) CoversFor(m ClientMap, scope Scope) func(object.Slot) bool {
 	v := k.view()
 	return func(slot object.Slot) bool {
 		node := v.server(scope, k.o.ID, uint64(slot))
-		return node == k.o.ID || slices.Contains(m.Missing, node)
+		return m.Plain || node == k.o.ID || slices.Contains(m.Missing, node)
 	}
 }
 
@@ -35,7 +37,7 @@ func (r Reader) coverageOf(scope Scope) coverage {
 		if scope != All && slices.Contains(m.Missing, node) {
 			node = cmp.Or(v.first(slot, standsIn), node)
 		}
-		return node == self
+		return m.Plain || node == self
 	}
 }
 

@@ -91,7 +91,7 @@ var inCluster = []difference{
 	{subject: "Client-side caching", commands: "client|tracking", page: "docs/pubsub.md#client-side-caching",
 		text: "While a node is unreachable, a cached value can be stale for one or two seconds."},
 	{subject: "Commands on all keys", commands: "keys dbsize randomkey flushdb flushall", page: "docs/commands.md#keys-in-several-slots",
-		text: "On the cluster port, these commands and SCAN cover only the slots of one node. Use the forwarding port."},
+		text: "On the cluster port, these commands and SCAN cover only one node's slots if a cluster client has used the same IP address. Use the forwarding port."},
 	{subject: "Pub/sub", commands: "publish pubsub", page: "docs/pubsub.md",
 		text: "On the cluster port, the replies count only the subscribers of one node. Messages reach all nodes that are up."},
 }

@@ -46,28 +46,52 @@ func (l *Ledger) TakeNews() []byte {
 	return l.encodeLocked(maps.Keys(l.news))
 }
 
-// encodeLocked groups the addresses by their maps, because a map can be a hundred times as long as an address.
-func (l *Ledger) encodeLocked(addresses iter.Seq[string]) []byte {
-	groups := make(map[string][]byte)
-	var name []byte
-	add := func(address string, h handout) {
-		name = appendNodes(append(name[:0], Question{Local: h.local}.Encode()...), h.primaries)
-		entries := append(binary.AppendUvarint(groups[string(name)], uint64(len(address))), address...)
-		groups[string(name)] = binary.BigEndian.AppendUint64(entries, uint64(h.at))
+// Addresses returns the message with all addresses that have fetched a map, for Merge after a restart. It omits their maps, because a
+// restore changes the ids of the nodes. The message is nil unless an address was added since the call that has returned the version since.
+// Release 0.8 would misread the message.
+func (l *Ledger) Addresses(since uint64) (message []byte, version uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mapped == since {
+		return nil, since
 	}
+	all := records{}
+	for address, client := range l.hosts {
+		if client.hasMap {
+			all.add(address, handout{})
+		}
+	}
+	return all.encode(), l.mapped
+}
+
+func (l *Ledger) encodeLocked(addresses iter.Seq[string]) []byte {
+	all := records{}
 	for address := range addresses {
 		client := l.hosts[address]
 		for local, common := range client.common {
 			if local != client.latest.local || !slices.Equal(common, client.latest.primaries) {
-				add(address, handout{primaries: common, local: local})
+				all.add(address, handout{primaries: common, local: local})
 			}
 		}
-		if client.latest.primaries != nil {
-			add(address, client.latest)
+		if client.hasMap {
+			all.add(address, client.latest)
 		}
 	}
+	return all.encode()
+}
+
+// records groups addresses by their encoded maps, because a map can be a hundred times as long as an address.
+type records map[string][]byte
+
+func (all records) add(address string, h handout) {
+	name := string(appendNodes(Question{Local: h.local}.Encode(), h.primaries))
+	entries := append(binary.AppendUvarint(all[name], uint64(len(address))), address...)
+	all[name] = binary.BigEndian.AppendUint64(entries, uint64(h.at))
+}
+
+func (all records) encode() []byte {
 	message := []byte{kindRecords}
-	for name, entries := range groups {
+	for name, entries := range all {
 		message = append(binary.AppendUvarint(append(message, name...), uint64(len(entries))), entries...)
 	}
 	return message
@@ -89,6 +113,10 @@ func (l *Ledger) Merge(message []byte) {
 				return
 			}
 			client := l.hostLocked(address)
+			l.markLocked(client)
+			if len(next.primaries) == 0 { // see Addresses
+				continue
+			}
 			client.receive(next)
 			if next.at > client.latest.at {
 				client.latest = next

@@ -15,8 +15,9 @@ const (
 	grace = 2 * time.Minute
 	// maxHandouts limits the different sets of primaries. At the limit, the set that was handed out longest ago is dropped.
 	maxHandouts = 64
-	// maxHosts limits the addresses of clients. At the limit, a random address is dropped.
-	maxHosts = 1 << 16
+	// maxHosts limits the addresses of clients. At the limit, the idlest of evictionSample random addresses is dropped.
+	maxHosts       = 1 << 16
+	evictionSample = 16
 )
 
 // handout is a slot map that a client has fetched.
@@ -28,6 +29,8 @@ type handout struct {
 
 // host is what the clients at one IP address have done at this node.
 type host struct {
+	// hasMap says that the host has fetched a map from any node. After a restart of all nodes, the ledgers know only that.
+	hasMap  bool
 	visited int64
 	latest  handout
 	// common are the primaries that were in every map, by handout.local. The slices are never changed.
@@ -41,6 +44,8 @@ type listing struct {
 	version uint64
 	at      time.Duration
 }
+
+func (h *host) lastSeen() int64 { return max(h.visited, h.latest.at) }
 
 // receive records a map that the host has fetched. The caller sets latest.
 func (h *host) receive(next handout) {
@@ -73,6 +78,7 @@ type Ledger struct {
 	hosts    map[string]*host
 	open     connections
 	news     map[string]bool // the addresses whose latest map the other nodes lack
+	mapped   uint64          // how often host.hasMap was set
 }
 
 // Track records that a connection has opened, or has fetched a map, while the node's map has this version.
@@ -95,8 +101,8 @@ func (l *Ledger) Release(c *Connection) {
 	*c = Connection{}
 }
 
-// HandOut records that a client has fetched a map.
-func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) {
+// HandOut records that a client has fetched a map. It reports whether that is the first map of the client's address.
+func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) (first bool) {
 	next := handout{Primaries(t), to.Local, nowMillis}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,6 +120,25 @@ func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) {
 	}
 	client.receive(next)
 	client.latest = next
+	return l.markLocked(client)
+}
+
+// markLocked sets hasMap, and reports whether it was unset.
+func (l *Ledger) markLocked(client *host) bool {
+	if client.hasMap {
+		return false
+	}
+	client.hasMap = true
+	l.mapped++
+	return true
+}
+
+// HasMap reports whether this ledger knows that an address has fetched a map.
+func (l *Ledger) HasMap(address string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	client := l.hosts[address]
+	return client != nil && client.hasMap
 }
 
 // Route records that a client has sent this node a command for a primary's slot. now is on the clock of Answer.
@@ -155,14 +180,26 @@ func (l *Ledger) hostLocked(address string) *host {
 		l.hosts, l.news = make(map[string]*host), make(map[string]bool)
 	}
 	if len(l.hosts) == maxHosts {
-		for victim := range l.hosts {
-			delete(l.hosts, victim)
-			delete(l.news, victim)
-			break
-		}
+		l.evictLocked()
 	}
 	l.hosts[address] = new(host)
 	return l.hosts[address]
+}
+
+// evictLocked drops an address that has been idle for long. A cluster client there would count as a plain client afterwards.
+func (l *Ledger) evictLocked() {
+	victim, sampled := "", 0
+	for address, client := range l.hosts {
+		if sampled == 0 || client.lastSeen() < l.hosts[victim].lastSeen() {
+			victim = address
+		}
+		sampled++
+		if sampled == evictionSample {
+			break
+		}
+	}
+	delete(l.hosts, victim)
+	delete(l.news, victim)
 }
 
 // Answer returns this node's answer to an encoded Question, to RequestCopy, or to the news of another ledger. now is on the clock of h.
@@ -184,6 +221,7 @@ func (l *Ledger) report(q Question, h *redirect.History, now time.Duration) repo
 	r := report{promoted: PromotedAfter(h, l.open.oldest(q.Host, h.Map.Version))}
 	if client := l.hosts[q.Host]; client != nil {
 		r.visited, r.lacked = client.visited, client.lacked(h.Map, q.Local)
+		r.unknownMap = client.hasMap && client.latest.primaries == nil
 		r.listed = client.listed.version == h.Map.Version && now-client.listed.at >= grace // the verdict must outlast the first listing
 		if client.latest.local == q.Local {
 			r.fetched, r.primaries = client.latest.at, client.latest.primaries

@@ -174,10 +174,20 @@ func TestEveryPrimaryWasMissing(t *testing.T) {
 
 func TestLedgerIsLimited(t *testing.T) {
 	var l Ledger
+	one := topology.NewRingOfOne(1, topology.Member{Node: 1, ID: "a"}).Topology()
+	const active = 1000
+	for i := range active {
+		l.HandOut(Question{Host: fmt.Sprint("active", i)}, one, 2)
+	}
 	for i := range maxHosts + 1 {
 		l.HandOut(Question{Host: fmt.Sprint(i)}, topology.NewRingOfOne(1, topology.Member{Node: object.NodeID(i), ID: "a"}).Topology(), 1)
 	}
 	if len(l.hosts) != maxHosts || len(l.handouts) != maxHandouts {
 		t.Errorf("%d hosts and %d maps", len(l.hosts), len(l.handouts))
+	}
+	for i := range active {
+		if !l.HasMap(fmt.Sprint("active", i)) {
+			t.Fatal("an active address was dropped before an idle address")
+		}
 	}
 }

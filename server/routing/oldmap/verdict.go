@@ -14,6 +14,8 @@ type Verdict struct {
 	keyspace.ClientMap
 	// Unseen are the missing primaries that no client at the same IP address has found yet.
 	Unseen []object.NodeID
+	// HasMap says that a primary knows of a map that the client's IP address has fetched.
+	HasMap bool
 }
 
 // Caution says how long a primary stays missing for an IP address after one of its clients has found that primary. Another client
@@ -65,6 +67,7 @@ func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte, c Cautio
 	for _, node := range primaries {
 		r := decodeReport(answers[node])
 		reports[node] = r
+		v.HasMap = v.HasMap || r.fetched != 0 || r.unknownMap
 		if r.fetched > newest.fetched {
 			newest = r
 		}

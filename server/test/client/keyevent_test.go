@@ -110,12 +110,13 @@ func TestExpiredIsToldOnce(t *testing.T) {
 	}
 }
 
-// Every event reaches clients of the forwarding port, wherever the write ran, and those of the cluster port only at the node where it ran.
+// Every event reaches clients of the forwarding port, wherever the write ran, and cluster clients only at the node where it ran.
 func TestEventsOfARing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.KeyEvents = "KA" })
 		whole := w.Servers[0].DialForward()
 		whole.Do("PSUBSCRIBE", "__key*")
+		w.Servers[0].FetchMap()
 		var own []*servertest.Client
 		for _, r := range w.Servers {
 			c := r.DialCluster()

@@ -157,6 +157,7 @@ func TestScopes(t *testing.T) {
 			all.Want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")
 		}
 		all.Want(":90", "DBSIZE")
+		r.FetchMap()
 		if n := own.Do("DBSIZE").Int; n == 0 || n >= 90 {
 			t.Errorf("the cluster port counts %d of 90 keys, want only those of its slots", n)
 		}
