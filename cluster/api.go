@@ -31,6 +31,9 @@ type Store interface {
 	ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error
 	// SnapshotSlot returns a snapshot that shows at least one slot. It must be cheap: a partition is locked meanwhile.
 	SnapshotSlot(slot object.Slot) object.Snapshot
+	// SnapshotAll returns a snapshot of the data rows of all slots. It does its slow work first, and then calls lock, which stops all writes
+	// of such rows.
+	SnapshotAll(lock func() (unlock func())) object.Snapshot
 	// Prefetch brings rows into the processor's caches. It must not read the disk.
 	Prefetch(keys [][]byte)
 	// Background returns a function that a long scan calls between its steps, so that clients come first.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
@@ -21,12 +22,18 @@ import (
 // quietPoll is how often a pause looks at the registers.
 const quietPoll = 2 * time.Millisecond
 
-// Pause keeps the transactions of a node from writing, for a backup: see dynamo.Partition.Pause. A node has one Pause at a time, and one
-// goroutine uses it.
+// pauseSet is the pauses of a node, as of a backup and an export. The partitions are paused until the last one ends.
+type pauseSet struct {
+	mu   sync.Mutex // held while the partitions learn of a change
+	open []*Pause
+}
+
+// Pause keeps a node from writing at QUORUM and above, for a backup or a snapshot: see dynamo.Partition.Pause. One goroutine uses it.
 type Pause struct {
 	view          *view.View
 	partitions    *partitionTable // pointers keep Pause comparable, as it was released
 	commitWaiters *commitWaiters
+	all           *pauseSet
 
 	lease     time.Duration
 	until     timing.Time
@@ -36,7 +43,11 @@ type Pause struct {
 
 // PauseTransactions begins a pause. It ends by itself after the lease.
 func (n *Node) PauseTransactions(lease time.Duration) *Pause {
-	ps := &Pause{view: n.view, partitions: &n.partitions, commitWaiters: &n.commitWaiters, lease: lease, until: n.Time() + timing.Time(lease)}
+	ps := &Pause{view: n.view, partitions: &n.partitions, commitWaiters: &n.commitWaiters, all: &n.pauses, lease: lease}
+	ps.all.mu.Lock()
+	defer ps.all.mu.Unlock()
+	ps.until = n.Time() + timing.Time(lease)
+	ps.all.open = append(ps.all.open, ps)
 	ps.closed = n.partitions.closed()
 	ps.step(func(core *dynamo.Partition, now timing.Time) { core.Pause(now, ps.until) })
 	return ps
@@ -94,8 +105,15 @@ func (ps *Pause) Kept() error {
 	return nil
 }
 
-// End lets transactions go on.
-func (ps *Pause) End() { ps.step((*dynamo.Partition).Unpause) }
+// End lets writes go on, unless the node has another pause.
+func (ps *Pause) End() {
+	ps.all.mu.Lock()
+	defer ps.all.mu.Unlock()
+	ps.all.open = slices.DeleteFunc(ps.all.open, func(other *Pause) bool { return other == ps || other.until <= ps.view.Time() })
+	if len(ps.all.open) == 0 {
+		ps.step((*dynamo.Partition).Unpause)
+	}
+}
 
 // barrierOp settles the earlier transactions of the partition of its slot.
 type barrierOp struct{}

@@ -60,6 +60,7 @@ func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, leve
 	if level.Level == quorum.Linear {
 		level.Level = quorum.Quorum
 	}
+	defer n.flushGate.enter()()
 	covers := n.Keyspace().CoversFor(m, scope)
 	inScope := make([]byte, len(n.partitions))
 	for i := range inScope {

@@ -27,6 +27,7 @@ import (
 	"github.com/rondokv/rondo/cluster/readahead"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
+	"github.com/rondokv/rondo/cluster/snapshot"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/view/health"
@@ -67,6 +68,9 @@ type Node struct {
 	hedger        hedger
 	lateness      *health.Lateness // may be nil
 	receipts      receipts
+	pauses        pauseSet
+	flushGate     flushGate
+	snapshots     *snapshot.Holder
 
 	// The parts that run operations on several slots:
 	replica     *slotReplica
@@ -149,6 +153,7 @@ func NewNode(o Options) (*Node, error) {
 		Sick: n.view.AnnouncesSickness, CutOff: o.CutOff, ReadRange: o.ReadRange,
 	})
 	n.counter = openCounter(n, &o)
+	n.openSnapshots(ctx, &o)
 	n.openPartitions(ctx, &o)
 	n.partitions.eachLocked(func(p *partition) {
 		if _, due := p.core.NextTimer(); due && (p.core.OldestEntry() != 0 || p.core.RegisterLost()) {
@@ -237,6 +242,7 @@ func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
 func (n *Node) Close() {
 	n.stop()
 	n.asks.Wait()
+	n.snapshots.Wait()
 	n.done.Wait()
 	n.stats.Wait()
 	n.opCounts.Wait()

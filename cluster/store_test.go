@@ -139,6 +139,11 @@ func (s *heldStore) SnapshotSlot(object.Slot) object.Snapshot {
 	return &heldSnapshot{&heldStore{rows: maps.Clone(s.rows), keys: slices.Clone(s.keys)}}
 }
 
+func (s *heldStore) SnapshotAll(lock func() (unlock func())) object.Snapshot {
+	defer lock()()
+	return s.SnapshotSlot(0)
+}
+
 type heldSnapshot struct{ *heldStore }
 
 func (*heldSnapshot) Close() error { return nil }

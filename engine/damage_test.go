@@ -284,6 +284,23 @@ func TestScrubLongRow(t *testing.T) {
 	}
 }
 
+// A cut removes rows from snapshots too. After Regain, nothing else would show that they are missing.
+func TestSnapshotFailsAfterACut(t *testing.T) {
+	t.Parallel()
+	s := scrubbed(t, t.TempDir(), 50)
+	defer s.Close()
+	span, v := scrub(t, s)[0], s.SnapshotAll(func() func() { return func() {} })
+	if err := s.Lose(span, nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Regain(span); err != nil {
+		t.Fatal(err)
+	}
+	if err := v.Scan(span.Lo, span.Hi, func(_, _ []byte) bool { return true }); !errors.Is(err, errSpoiled) {
+		t.Errorf("scan: %v", err)
+	}
+}
+
 // TestLoseHints: hints are found and lost as other rows are. Nobody has them again, so their span is regained empty.
 func TestLoseHints(t *testing.T) {
 	dir := t.TempDir()

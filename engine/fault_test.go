@@ -663,11 +663,16 @@ func TestNoFiles(t *testing.T) {
 			if err != nil || seen != n {
 				t.Errorf("a snapshot sees %d of %d: %v", seen, n, err)
 			}
+			all := s.SnapshotAll(func() func() { return func() {} })
 			cause.Store(nil)
 			if err := <-told; err != nil { // by itself
 				t.Errorf("told %v, want nil", err)
 			}
 			putWhenWritable(t, s, n)
+			seen = 0
+			if err := all.Scan(enginetest.Key(0), enginetest.Key(n+1), func(_, _ []byte) bool { seen++; return true }); err != nil || seen != n {
+				t.Errorf("after the next write, a snapshot of all slots sees %d of %d: %v", seen, n, err)
+			}
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}

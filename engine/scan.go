@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"errors"
+	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -208,37 +209,67 @@ type snapshots struct {
 	done bool // there are no more
 }
 
-// snapshot is the store as it was when SnapshotSlot was called.
+// snapshot is the store as it was when SnapshotSlot or SnapshotAll was called.
 type snapshot struct {
 	s  *Store
 	mu sync.Mutex       // held during each Scan
 	db *pebble.Snapshot // guarded by mu; nil once it was closed
 	// live: it shows the store as it is, because no files can be created. The store takes no writes meanwhile.
 	live bool // guarded by mu
+	// pinned replaces live in SnapshotAll, whose snapshot may outlast the lack of files. Scans clone it.
+	pinned *pebble.Iterator // guarded by mu
+	// spoiled reports whether damaged rows may have been cut out of the snapshot, or were lost and no longer count as lost. It may be nil.
+	spoiled func() bool
 }
 
 // SnapshotSlot returns the rows of a slot as they are now. Of other slots it may show older versions. It costs little, but what is replaced or
 // removed keeps its room on the disk until the snapshot is closed. Once the store is closed its methods return ErrClosed.
 func (s *Store) SnapshotSlot(slot object.Slot) object.Snapshot {
+	return s.newSnapshot(func(v *snapshot) error {
+		err := s.buffer.WhileDrained(int(slot), int(slot), v.take)
+		v.live = errors.Is(err, ErrNoFiles) // else it has latched
+		return err
+	})
+}
+
+// SnapshotAll is SnapshotSlot for the data rows of all slots. It sorts the write buffer first. Then it calls lock, which must stop all writes
+// of data rows, and sorts only the rows that have arrived meanwhile. The snapshot fails once the lost spans change.
+func (s *Store) SnapshotAll(lock func() (unlock func())) object.Snapshot {
+	const last = object.SlotCount - 1
+	if !s.closed.Load() {
+		_ = s.buffer.Drain(0, last) // an error comes again below
+	}
+	defer lock()()
+	return s.newSnapshot(func(v *snapshot) error {
+		losses := s.damage.Changes()
+		v.spoiled = func() bool { return s.damage.Changes() != losses }
+		err := s.buffer.WhileDrainedAtOnce(0, last, v.take)
+		if errors.Is(err, ErrNoFiles) {
+			v.pinned, err = s.iterate(object.AppendSlotKey(nil, 0), object.AppendSlotKey(nil, object.SlotCount))
+		}
+		return err
+	})
+}
+
+// newSnapshot registers the snapshot that fill has opened. The snapshot stays empty if the store is closed.
+func (s *Store) newSnapshot(fill func(*snapshot) error) *snapshot {
 	v := &snapshot{s: s}
 	all := &s.snapshots
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.done {
+	if all.done || fill(v) != nil {
 		return v
 	}
 	if all.open == nil {
 		all.open = make(map[*snapshot]struct{})
 	}
 	all.open[v] = struct{}{}
-	err := s.buffer.WhileDrained(int(slot), int(slot), func() error {
-		v.db = s.db.NewSnapshot()
-		return nil
-	})
-	if v.live = errors.Is(err, ErrNoFiles); err != nil { // else it has latched
-		delete(all.open, v)
-	}
 	return v
+}
+
+func (v *snapshot) take() error {
+	v.db = v.s.db.NewSnapshot()
+	return nil
 }
 
 // Scan implements object.Snapshot. It does not use the row cache.
@@ -248,13 +279,24 @@ func (v *snapshot) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	if v.live {
 		return v.s.Scan(lo, hi, fn)
 	}
-	if v.db == nil {
+	if v.db == nil && v.pinned == nil {
 		return ErrClosed
 	}
-	open := func(lo, hi []byte) (*pebble.Iterator, error) {
-		return v.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi, PointKeyFilters: v.s.tiering.blockFilters(lo, hi)})
+	err := v.s.scan(v.iterateLocked, scanMode{}, lo, hi, fn)
+	if err == nil && v.spoiled != nil && v.spoiled() {
+		return errSpoiled
 	}
-	return v.s.scan(open, scanMode{}, lo, hi, fn)
+	return err
+}
+
+var errSpoiled = errors.New("engine: damaged rows were replaced after the snapshot was taken")
+
+func (v *snapshot) iterateLocked(lo, hi []byte) (*pebble.Iterator, error) {
+	o := &pebble.IterOptions{LowerBound: lo, UpperBound: hi, PointKeyFilters: v.s.tiering.blockFilters(lo, hi)}
+	if v.pinned != nil {
+		return v.pinned.Clone(pebble.CloneOptions{IterOptions: o})
+	}
+	return v.db.NewIter(o)
 }
 
 // Close implements object.Snapshot.
@@ -262,15 +304,20 @@ func (v *snapshot) Close() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.live = false
-	if v.db == nil {
+	var held io.Closer
+	switch {
+	case v.db != nil:
+		held = v.db
+	case v.pinned != nil:
+		held = v.pinned
+	default:
 		return nil
 	}
-	db := v.db
-	v.db = nil
+	v.db, v.pinned = nil, nil
 	v.s.snapshots.mu.Lock()
 	delete(v.s.snapshots.open, v)
 	v.s.snapshots.mu.Unlock()
-	return db.Close()
+	return held.Close()
 }
 
 // end closes all snapshots for good. It waits for what is being read of them now.

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/pubsub"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/snapshot"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/executor"
@@ -53,6 +54,9 @@ type Node interface {
 	// KeyInfo asks every member of the ring what it holds of a key. The reports of replicas come first, in the order of the
 	// preference list. It waits as long as an operation may take.
 	KeyInfo(key object.KeyRef, slot object.Slot) []cluster.KeyReport
+
+	// TakeSnapshot returns all keys as they are now, for an export.
+	TakeSnapshot(level quorum.Choice) (*snapshot.Reader, error)
 
 	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
 	Flush(scope keyspace.Scope, db int, level quorum.Choice) error

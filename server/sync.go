@@ -10,6 +10,8 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/snapshot"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/consistency"
@@ -48,8 +50,13 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		return resp.None()
 	}
 	log, began := s.srv.log.With("client", s.addr, "user", s.login.Name()), time.Now()
-	log.Info("export started", "level", s.exec.Levels.Current().Read.String())
-	result, err := export.Run(s.sync, export.Options{Source: &exportSource{s: s}, Client: s.conn, SpoolDir: s.srv.opt.SpoolDir, Version: s.srv.opt.Version})
+	source := &exportSource{s: s}
+	o := export.Options{Source: source, Client: s.conn, SpoolDir: s.srv.opt.SpoolDir, Version: s.srv.opt.Version}
+	if s.exportsSnapshot() {
+		o.Snapshots = source
+	}
+	log.Info("export started", "level", s.exec.Levels.Current().Read.String(), "snapshot", o.Snapshots != nil)
+	result, err := export.Run(s.sync, o)
 	if err != nil {
 		log.Warn("export failed", "keys", result.Keys, "error", err)
 		if !result.Begun {
@@ -63,10 +70,45 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	return resp.None()
 }
 
-// exportSource implements export.Source with the consistency levels of a session.
+// exportsSnapshot reports whether the session's export is a snapshot. A level without a majority must work while no pause is possible, and
+// release 0.8 takes no snapshots.
+func (s *session) exportsSnapshot() bool {
+	t, read := s.exec.Topology, s.exec.Levels.Current().Read
+	majority := read.Level != quorum.One && !read.Sloppy && read.Level.ReadsMajority(t.Replicas, s.srv.node.Ring())
+	return t.Standalone() || majority && s.srv.node.UpgradeFinished()
+}
+
+// exportSource implements export.Source and export.Snapshots with the consistency levels of a session.
 type exportSource struct {
-	s     *session
-	steps []*executor.Step
+	s      *session
+	steps  []*executor.Step
+	paused time.Duration // how long writes have waited for snapshots that have failed
+}
+
+// maxFailedPauses is the sum of failed pauses after which an export gives up.
+const maxFailedPauses = time.Second
+
+func (x *exportSource) Take() (*snapshot.Reader, error) {
+	r, err := x.s.srv.node.TakeSnapshot(x.s.exec.Levels.Current().Read)
+	if pause, failed := errors.AsType[*snapshot.PauseError](err); failed {
+		x.paused += pause.Took
+	}
+	if _, never := errors.AsType[*quorum.LevelError](err); never || x.paused > maxFailedPauses {
+		return nil, export.FinalError{Err: err}
+	}
+	return r, err
+}
+
+func (x *exportSource) Wants(key object.KeyRef) (bool, error) {
+	if x.s.exec.Topology.Disputed.Has(key.DB) {
+		return false, export.FinalError{Err: resp.Disputed(key.DB)}
+	}
+	return !x.isFeed(key.DB, key.Name), nil
+}
+
+// isFeed reports whether a key is a stream of the feed, which describes only this cluster.
+func (x *exportSource) isFeed(db uint8, name []byte) bool {
+	return x.s.srv.node.Outbox().FeedDB().Has(db) && outbox.IsStream(name)
 }
 
 var (
@@ -98,9 +140,7 @@ func (x *exportSource) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed
 	listing := x.s.srv.keys.List(db, x.s.exec.Levels.Current().Read, x.s.srv.opt.Layout.Slot)
 	return func(dst []keyspace.Listed) ([]keyspace.Listed, bool, error) {
 		keys, more, err := listing.Next(dst)
-		if x.s.srv.node.Outbox().FeedDB().Has(db) { // the feed describes only this cluster
-			keys = slices.DeleteFunc(keys, func(k keyspace.Listed) bool { return outbox.IsStream(k.Name) })
-		}
+		keys = slices.DeleteFunc(keys, func(k keyspace.Listed) bool { return x.isFeed(db, k.Name) })
 		if _, never := errors.AsType[*quorum.LevelError](err); never {
 			err = export.FinalError{Err: err}
 		}

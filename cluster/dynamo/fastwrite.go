@@ -82,7 +82,7 @@ func (l *fastList) offers(yield func(*fastWrite) bool) {
 
 // leadsWrites reports whether this node is the undisputed primary, and would send a write to all replicas at once.
 func leadsWrites(p *Partition) bool {
-	return p.en.Place.Self == 0 && p.fast.state == permitted && p.en.OffersWrites() && !p.en.Out.Embargoed() && allFit(&p.en)
+	return p.en.Place.Self == 0 && p.fast.state == permitted && p.en.OffersWrites() && !p.voter.Paused() && !p.en.Out.Embargoed() && allFit(&p.en)
 }
 
 // begin evaluates and offers the write. It returns false if nothing was sent.

@@ -77,6 +77,9 @@ func (pl plain) mayOffer(op *inflight.Op) bool {
 	r := op.Req
 	born := r.Try().Born
 	repeatable := r.From.Origin.Node == 0 || born != 0 && !pl.Receipts.Searched(born)
+	if pl.voter.Paused() { // the copies of the nodes could have this write, and lack an earlier write
+		return false
+	}
 	return repeatable && pl.OffersWrites() && pl.voter.Follows(pl.Opts.ID) && !slices.ContainsFunc(op.Reads.Keys, pl.KeepsSiblings)
 }
 

@@ -190,8 +190,8 @@ func (l *Loading) Store(now timing.Time, a *transfer.LoadAttempt, b *transfer.Lo
 //
 //	all nodes Pause ──> all nodes are Quiet ──> all nodes copy their rows ──> all nodes Unpause
 
-// Pause is a step. Until the given time the partition stages no entry, so transactions that write wait in the queue. Earlier entries are
-// committed and dropped without delay. Reads, barriers and plain operations go on.
+// Pause is a step. Until the given time the partition stages no entry, so transactions that write wait in the queue. Blind writes
+// become transactions. Earlier entries are committed and dropped without delay. Reads, barriers and other plain operations go on.
 func (p *Partition) Pause(now, until timing.Time) {
 	p.voter.Pause(now, until)
 	p.dispatch.txns.DropSoon(now)

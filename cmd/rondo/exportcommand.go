@@ -38,7 +38,7 @@ func newExport(p cli.Process) *cobra.Command {
 		Short: "Write all data to an RDB file that Redis or Valkey can load",
 		Long: `Write all databases and function libraries of a node, a cluster or a backup to an RDB file. FILE may be - for standard output.
 
-Clients may go on writing, but the file is then not a snapshot of one moment.
+The file is a snapshot of one moment, and clients may go on writing. With a --level below QUORUM, it is no snapshot.
 
 With --backup or --at, no node needs to run, and --prefix and --db can select keys.
 

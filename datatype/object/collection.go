@@ -264,6 +264,9 @@ func (k *KeyState) elementType() (shown Type, latest Stamp) {
 // Shows reports whether an element of the key shows at the time of Look.
 func (k *KeyState) Shows(e *ElementRow) bool { return e.Alive(k.Clear, k.now) }
 
+// ShownStamp returns the stamp by which a living element takes part in Type; zero for a dead element.
+func (k *KeyState) ShownStamp(e *ElementRow) Stamp { return e.shownStamp(k.Clear, k.now) }
+
 // Shown returns what an element of the key shows at the time of Look, and when that expires, in ms since the Unix epoch; 0 for never.
 func (k *KeyState) Shown(e *ElementState) (value []byte, expireAt int64, ok bool) {
 	if value, ok = e.Row.Shown(e.Sub[0], k.Clear, k.now); ok {

@@ -31,6 +31,7 @@ type Tracker struct {
 	tables   *layout.Tables
 	complain func(string)
 	excised  func()
+	changes  atomic.Uint64 // of the lost spans
 
 	lost     atomic.Pointer[[]object.Span] // nil: none
 	suspects suspects
@@ -153,8 +154,12 @@ func (tr *Tracker) IsLost(key []byte) bool {
 	return !layout.IsDatabaseKey(key) && slices.ContainsFunc(tr.Lost(), func(span object.Span) bool { return span.Has(key) })
 }
 
+// Changes returns how often SetLost was called.
+func (tr *Tracker) Changes() uint64 { return tr.changes.Load() }
+
 // SetLost replaces the lost spans. The caller serializes changes, and stores their notes.
 func (tr *Tracker) SetLost(all []object.Span) {
+	tr.changes.Add(1)
 	if all = object.JoinSpans(all); len(all) == 0 {
 		tr.lost.Store(nil)
 		return

@@ -73,6 +73,11 @@ func (w *Buffer) WhileDrained(first, last int, look func() error) error {
 			return err
 		}
 	}
+	return w.WhileDrainedAtOnce(first, last, look)
+}
+
+// WhileDrainedAtOnce is WhileDrained without turns for other work, for a caller that holds up all commands.
+func (w *Buffer) WhileDrainedAtOnce(first, last int, look func() error) error {
 	defer w.sorters.unlock(w.sorters.lockChains(first, last))
 	if err := w.drain(first, last, allRows); err != nil {
 		return err

@@ -133,7 +133,7 @@ func exportRun(k *object.KeyState, r, seen *object.Run) (out PageRun) {
 			}
 			break
 		}
-		out.Rows = binary.AppendUvarint(AppendBytes(AppendBytes(out.Rows, sub), value), uint64(k.ElementExpiry(sub)))
+		out.Rows = AppendRow(out.Rows, Row{Sub: sub, Value: value, ExpireAt: k.ElementExpiry(sub)})
 	}
 	return out
 }
@@ -156,6 +156,11 @@ func (o *Export) Page(reply []byte) (p Page, ok bool) {
 		p.Runs[i].Rows = r.Bytes()
 	}
 	return p, r.End() == nil
+}
+
+// AppendRow appends a row as CutRow reads it.
+func AppendRow(dst []byte, r Row) []byte {
+	return binary.AppendUvarint(AppendBytes(AppendBytes(dst, r.Sub), r.Value), uint64(r.ExpireAt))
 }
 
 // CutRow returns the first row and its length, which is 0 if rows does not begin with a whole row.

@@ -1,13 +1,17 @@
 // Package export sends the data of a whole ring as an RDB file, which is the answer to SYNC from redis-cli --rdb and rondo export.
 //
-// Keys are listed by partition and read by ordinary operations, so no lock or snapshot outlasts one read. Most keys take one read, and
+// The keys come from a snapshot (package cluster/snapshot). A file states the number of a key's elements before the elements, so they go
+// through a spool:
+//
+//	snapshot.Reader ──> spool (memory, then a file) ──> rdb.FileWriter ──> client
+//
+// Without a snapshot, keys are listed by partition and read by ordinary operations. Most keys take one read, and
 // many such reads are under way together. A larger collection is read in pages, in the order of its stored elements:
 //
 //	listing ──> batch of first reads ──> complete ───────────────────────────> rdb.FileWriter ──> client
 //	                     └──> too large ──> pages ──> spool (memory, then a file) ──┘
 //
-// A file states the number of a key's elements before the elements, and pages of a key that is being written do not add up to any number
-// that was known before. That is why the pages go through a spool. Their ranges do not overlap, so no element can appear twice.
+// The ranges of the pages do not overlap, so no element can appear twice.
 //
 // Invariant: the checksum and the end mark are sent only after every partition was listed and every key was read.
 //

@@ -41,10 +41,12 @@ func (e FinalError) Unwrap() error { return e.Err }
 
 // Options are the parameters of Run.
 type Options struct {
-	Source   Source
-	Client   io.Writer
-	SpoolDir string // for temporary files; empty: that of the system
-	Version  string // of Rondo
+	Source Source
+	// Snapshots replaces List and Read of the Source; nil: the keys are read while they change.
+	Snapshots Snapshots
+	Client    io.Writer
+	SpoolDir  string // for temporary files; empty: that of the system
+	Version   string // of Rondo
 }
 
 // Result says how an export has ended.
@@ -92,11 +94,21 @@ func run(r Request, o Options, out *transfer) (Result, error) {
 	if err == nil && !r.noLibrary {
 		err = x.libraries()
 	}
-	for db := uint8(0); err == nil && !r.noKeys && db < object.DBCount; db++ {
-		err = x.database(db)
+	if err == nil && !r.noKeys {
+		err = x.allKeys(o.Snapshots)
 	}
 	err = x.out.end(err)
 	return Result{Written: x.out.file.Written, Begun: x.out.begun}, err
+}
+
+func (x *export) allKeys(snapshots Snapshots) (err error) {
+	if snapshots != nil {
+		return x.snapshot(snapshots)
+	}
+	for db := uint8(0); err == nil && db < object.DBCount; db++ {
+		err = x.database(db)
+	}
+	return err
 }
 
 // tick is called between any two steps. It keeps the client alive, and returns why the export has to end.
@@ -109,12 +121,18 @@ func (x *export) tick() error {
 
 // retry calls step until it succeeds, or has failed for too long.
 func (x *export) retry(step func() error) error {
-	for began := time.Now(); ; time.Sleep(retryPause) {
+	for began := (time.Time{}); ; time.Sleep(retryPause) {
 		if err := x.tick(); err != nil {
 			return err
 		}
 		err := step()
-		if _, final := errors.AsType[FinalError](err); err == nil || final || time.Since(began) >= patience {
+		if err == nil {
+			return nil
+		}
+		if began.IsZero() { // a large key may take long before it fails
+			began = time.Now()
+		}
+		if _, final := errors.AsType[FinalError](err); final || time.Since(began) >= patience {
 			return err
 		}
 	}

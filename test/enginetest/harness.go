@@ -18,6 +18,7 @@ type Store interface {
 	DropRange(lo, hi []byte, ws []object.Write) (object.Commit, error)
 	ApplyFreeing(ws []object.Write) (object.Commit, error)
 	SnapshotSlot(object.Slot) object.Snapshot
+	SnapshotAll(lock func() (unlock func())) object.Snapshot
 	Sync() error
 	Close() error
 }

@@ -1,6 +1,7 @@
 package enginetest
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -10,9 +11,16 @@ import (
 // testSnapshot reads a snapshot piece by piece while all that it shows is replaced or removed, and closes the store before it.
 func testSnapshot(t *testing.T, h *Harness) {
 	s := h.Open()
-	for i := range 100 {
-		wait(t, apply(t, s, set(i, fmt.Sprint("old", i))))
+	fill := func(from, to int) {
+		for i := from; i < to; i++ {
+			wait(t, apply(t, s, set(i, fmt.Sprint("old", i))))
+		}
 	}
+	fill(0, 90)
+	all := s.SnapshotAll(func() (unlock func()) {
+		fill(90, 100) // they come before the lock
+		return func() {}
+	})
 	v, left := s.SnapshotSlot(KeySlot), s.SnapshotSlot(KeySlot)
 	read := func(v object.Snapshot, from int) (n int) {
 		err := v.Scan(Key(from), Key(1000), func(key, row []byte) bool {
@@ -43,7 +51,10 @@ func testSnapshot(t *testing.T, h *Harness) {
 		}
 		seen += n
 	}
-	if err := v.Close(); err != nil {
+	if n := read(all, 80); n != 20 {
+		t.Errorf("the snapshot of all slots has %d of the last 20 rows", n)
+	}
+	if err := errors.Join(v.Close(), all.Close()); err != nil {
 		t.Errorf("close: %v", err)
 	}
 	if err := v.Scan(Key(0), Key(1), func(_, _ []byte) bool { return true }); err == nil {

@@ -71,6 +71,12 @@ func (l *Locked) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return snapshot.ScanBack(lo, hi, fn)
 }
 
+// SnapshotAll is Store.SnapshotAll.
+func (l *Locked) SnapshotAll(lock func() (unlock func())) object.Snapshot {
+	defer lock()()
+	return l.SnapshotSlot(0)
+}
+
 // SnapshotSlot is Store.SnapshotSlot.
 func (l *Locked) SnapshotSlot(slot object.Slot) object.Snapshot {
 	l.mu.Lock()

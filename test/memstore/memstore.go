@@ -185,6 +185,12 @@ func (s *Store) SnapshotSlot(object.Slot) object.Snapshot {
 	return &snapshot{Store{tree: s.tree.Copy(), gone: s.gone}}
 }
 
+// SnapshotAll returns all slots as they are once lock has returned.
+func (s *Store) SnapshotAll(lock func() (unlock func())) object.Snapshot {
+	defer lock()()
+	return s.SnapshotSlot(0)
+}
+
 type snapshot struct{ s Store }
 
 func (v *snapshot) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {

@@ -7,7 +7,7 @@ func Rondo() Rules {
 		Layers: []string{
 			"tool", "test", "deploy", "cmd/rondo-bench", "bench", // above cmd, so that rondo links no benchmark
 			"cmd", "embedded", "node", "admin", "migrate", "backup", "objectstore", "conf", "server", "resp",
-			"cluster/member", "cluster", "cluster/operation", "cluster/maintain", "cluster/keyspace", "cluster/readahead", "cluster/pubsub",
+			"cluster/member", "cluster", "cluster/operation", "cluster/maintain", "cluster/keyspace", "cluster/snapshot", "cluster/readahead", "cluster/pubsub",
 			"cluster/catalog", "cluster/view", "cluster/dynamo", "cluster/rows", "cluster/outbox", "cluster/route", "cluster/quorum",
 			"cluster/ring", "cluster/clock", "cluster/wire", "cluster/sickness",
 			"engine", "datatype", "internal",

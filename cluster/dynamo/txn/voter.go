@@ -477,9 +477,13 @@ func (v *Voter) OwesRows() bool {
 // settlePause is how long the only owner waits before it tries again to store the rows of an entry.
 const settlePause = 500 * timing.Millisecond
 
-// Pause keeps new entries out of the register until a time.
+// Pause keeps new entries out of the register until a time. It may prolong a pause.
 func (v *Voter) Pause(now, until timing.Time) {
-	v.pause = &pause{until, v.proposes()}
+	if v.pause == nil {
+		v.pause = new(pause)
+	}
+	v.pause.until = max(v.pause.until, until)
+	v.pause.proposed = v.pause.proposed || v.proposes()
 	if v.reminder != nil {
 		v.reminder.restart(now)
 	}
