@@ -56,7 +56,6 @@ func (w *write) command() command {
 type batch struct {
 	db     int
 	writes []write
-	size   int // bytes of keys and values
 }
 
 func (b *batch) send(ctx context.Context, c *endpoint.Client) error {

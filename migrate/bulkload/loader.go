@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,7 +77,9 @@ type Loader struct {
 // worker runs jobs one after the other.
 type worker struct {
 	queue chan func()
-	open  batch // not queued yet
+	// open has the writes that are not queued yet, in one batch for each database. An export of Rondo changes its database in each slot.
+	open       []batch
+	keys, size int // of open
 }
 
 // New returns a Loader, which the caller closes. Cancelling ctx ends the load.
@@ -277,27 +280,32 @@ func (l *Loader) write(db int, w write) {
 		return
 	}
 	in := l.workerOf(w.key)
-	if in.open.db != db {
-		l.submit(in)
+	i := slices.IndexFunc(in.open, func(b batch) bool { return b.db == db })
+	if i < 0 {
+		i = len(in.open)
+		in.open = append(in.open, batch{db: db})
 	}
-	in.open.db, in.open.writes, in.open.size = db, append(in.open.writes, w), in.open.size+len(w.key)+len(w.value)
-	if len(in.open.writes) >= batchKeys || in.open.size >= batchBytes {
+	in.open[i].writes = append(in.open[i].writes, w)
+	in.keys++
+	in.size += len(w.key) + len(w.value)
+	if in.keys >= batchKeys || in.size >= batchBytes {
 		l.submit(in)
 	}
 }
 
-// submit queues the open batch of a worker.
+// submit queues the open batches of a worker.
 func (l *Loader) submit(in *worker) {
-	b := in.open
-	if len(b.writes) == 0 || l.err() != nil {
+	if l.err() != nil {
 		return
 	}
-	in.open = batch{writes: make([]write, 0, len(b.writes))}
-	l.enqueue(in, func() {
-		if err := l.sendClaimed(b); err != nil {
-			l.fail(err)
-		}
-	})
+	for _, b := range in.open {
+		l.enqueue(in, func() {
+			if err := l.sendClaimed(b); err != nil {
+				l.fail(err)
+			}
+		})
+	}
+	in.open, in.keys, in.size = nil, 0, 0
 }
 
 func (l *Loader) addPart(r rdb.Record) {
