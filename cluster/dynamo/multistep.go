@@ -18,7 +18,9 @@ func (p *Partition) StepSlot(now timing.Time, m *wire.MultiStep, i int, result *
 		return
 	}
 	switch s.Kind {
-	case wire.SlotLock:
+	case wire.SlotClock:
+		result.Done = true
+	case wire.SlotLock, wire.SlotOverwrite:
 		*result = tx.Lend(now, m, s)
 	case wire.SlotCompare:
 		result.Done = p.replica().hasLent(s)

@@ -102,13 +102,13 @@ type SlotResult struct {
 	// Crowded, of SlotLock, says that many transactions use the register. They should share its rounds, and send no SlotPropose.
 	Crowded bool
 
-	// Of SlotLock, as in StepReply:
+	// Of SlotLock and SlotOverwrite, as in StepReply:
 	First    bool
 	Token    uint64
 	Lender   object.Stamp
 	Disowned object.HLC
 	Keys     [][]byte
-	Digests  []uint64 // by key
+	Digests  []uint64 // by key; zeros after SlotOverwrite
 
 	Carried *Carried // of SlotCheck and SlotPropose
 }

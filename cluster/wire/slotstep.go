@@ -9,7 +9,7 @@ import (
 // SlotStepKind says what a SlotStep asks of a replica. Values are for ever: append only.
 type SlotStepKind uint8
 
-// The kinds of step. Each may be repeated.
+// The kinds of step. Each may be repeated. Those after SlotVote need UpgradeFinished.
 const (
 	// SlotLock is a first StepLock that reads only the primary's rows. Its loan counts once a SlotCompare has succeeded.
 	SlotLock SlotStepKind = iota + 1
@@ -23,13 +23,20 @@ const (
 	SlotPropose
 	// SlotVote has a follower accept the version of a SlotPropose, or confirm the ballot of a SlotCheck.
 	SlotVote
+	// SlotOverwrite is a SlotLock for keys that the transaction only replaces. It returns their heads, and needs no SlotCompare.
+	SlotOverwrite
+	// SlotClock does nothing. It gets a follower to reply, so the coordinator learns that follower's clock.
+	SlotClock
 )
+
+// Locks reports whether a step of this kind locks keys.
+func (k SlotStepKind) Locks() bool { return k == SlotLock || k == SlotOverwrite }
 
 // SlotStep is one slot of a MultiStep.
 type SlotStep struct {
 	Kind    SlotStepKind
 	Slot    object.Slot
-	Keys    []AskedKey // of SlotLock and SlotCompare
+	Keys    []AskedKey // of SlotLock, SlotOverwrite and SlotCompare
 	Digests []uint64   // of SlotCompare, by key
 
 	// Of the other kinds:
@@ -49,7 +56,7 @@ type Carried struct {
 	Entries []*Entry
 }
 
-func (k SlotStepKind) hasKeys() bool { return k == SlotLock || k == SlotCompare }
+func (k SlotStepKind) hasKeys() bool { return k.Locks() || k == SlotCompare }
 
 func (s *sizer) slotStep(step *SlotStep) {
 	s.add(1 + 2)
@@ -94,7 +101,7 @@ func appendSlotStep(dst []byte, step *SlotStep) []byte {
 
 func (r *reader) slotStep(step *SlotStep, attempt object.Stamp) {
 	step.Kind, step.Slot = SlotStepKind(r.Uint8()), r.slot()
-	r.Require(step.Kind >= SlotLock && step.Kind <= SlotVote)
+	r.Require(step.Kind >= SlotLock && step.Kind <= SlotClock)
 	if step.Kind.hasKeys() {
 		step.Keys = r.askedKeys()
 		r.Require(len(step.Keys) > 0)

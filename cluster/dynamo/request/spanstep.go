@@ -18,6 +18,8 @@ type SpanStep struct {
 	// may have no keys. The Commit has the Replies of the members that it commits.
 	Batch   uint64
 	Replies [][]byte
+	// Overwrites marks the lock of a wire.SlotOverwrite. It lends only the heads of its keys.
+	Overwrites bool
 
 	reads object.ReadSet // of a lock
 	from  []int          // by key, and one more: where its references begin in reads.Elements
@@ -66,12 +68,16 @@ func (s *SpanStep) DecodeReads() (err error) {
 	s.reads.Keys, s.from = slices.Grow(s.reads.Keys, len(s.Keys)), make([]int, 0, len(s.Keys)+1)
 	for i, k := range s.Keys {
 		s.reads.Keys, s.from = append(s.reads.Keys, k.Ref), append(s.from, len(s.reads.Elements))
+		if s.Overwrites {
+			continue
+		}
 		s.reads.Elements = append(s.reads.Elements, object.ElementRef{Key: i, Count: true})
 		if s.reads.Elements, err = object.DecodeRefs(s.reads.Elements, i, k.Refs); err != nil {
 			return err
 		}
 	}
 	s.from = append(s.from, len(s.reads.Elements))
+	s.reads.Heads = s.Overwrites
 	return nil
 }
 

@@ -44,13 +44,14 @@ func (tx *Transactions) mayLend(id object.Stamp, slot object.Slot, keys []object
 	return !tx.ops.Offers(keys)
 }
 
-// Lend is wire.SlotLock. The clock's reading in the reply reaches the follower that compares, so a majority knows of a passed expiry.
-// tx may be nil.
+// Lend is wire.SlotLock or wire.SlotOverwrite. The clock's reading in the reply reaches the follower that compares, so a majority knows of
+// a passed expiry. tx may be nil.
 func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.SlotStep) (declined wire.SlotResult) {
 	s := request.SpanStep{Step: wire.Step{
 		Kind: wire.StepLock, ID: m.Attempt, Age: m.Attempt, Patience: m.Patience, Lasts: m.Lasts, Home: m.Home,
 		Keys: step.Keys, MaxBytes: uint32(maxLentBytes / len(m.Steps)),
 	}}
+	s.Overwrites = step.Kind == wire.SlotOverwrite
 	if !tx.lends() || !tx.permission.Undisputed() || s.DecodeReads() != nil {
 		return declined
 	}
@@ -68,7 +69,9 @@ func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.Slot
 	}
 	digests := make([]uint64, len(x.View.Keys))
 	for i := range x.View.Keys {
-		digests[i] = x.View.Keys[i].Digest(tx.Opts.Secret)
+		if !s.Overwrites {
+			digests[i] = x.View.Keys[i].Digest(tx.Opts.Secret)
+		}
 		x.View.Keys[i].Look(issued)
 	}
 	if s.Eval(nil, &x.View, nil); s.Reply.Verdict != wire.VerdictDone {

@@ -82,6 +82,7 @@ func (a *attempt) run() error {
 // evaluate locks all that the operation is known to read, and runs it once. It reports whether that evaluation counts.
 func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
 	reads := a.assembly.Reads()
+	a.overwrites = onlyOverwrites(&reads, a.Options) && a.Options.UpgradeFinished()
 	wants := wantsOf(&reads, 0)
 	if err := a.borrow(wants, likely); err != nil {
 		return false, err

@@ -109,7 +109,8 @@ func (c *committer) applyInWindows(f *finisher) {
 // applyTogether sends SlotApply for the writers that qualify, and adds the other writers to the finisher. It returns nil if none qualifies.
 // REQUIRES: entriesSuffice, and there is a stepper.
 //
-// These rows do not travel behind the primary's earlier messages. So only slots qualify whose keys were free and in sync at the Lock.
+// These rows do not travel behind the primary's earlier messages. So only slots qualify whose keys were free and in sync at the Lock, or
+// are overwritten.
 func (c *committer) applyTogether(f *finisher, writers []*part) *applier {
 	a := &applier{stepper: c.stepper, home: c.writers[0].together, slots: make([]preparedSlot, 0, len(writers))}
 	a.room = len(writers)

@@ -63,14 +63,19 @@ func (x *exchange) run(c Courier, h Host) []outcome {
 			}
 		})
 	}
+	countAgreed(h, x.calls, outcomes)
+	return outcomes
+}
+
+// countAgreed is countDone for the outcomes of calls.
+func countAgreed(h Host, calls []*Call, outcomes []outcome) {
 	steps, keys := 0, 0
 	for i, o := range outcomes {
 		if o.agreed() {
-			steps, keys = steps+1, keys+len(x.calls[i].Step.Keys)
+			steps, keys = steps+1, keys+len(calls[i].Step.Keys)
 		}
 	}
 	countDone(h, steps, keys)
-	return outcomes
 }
 
 // addFollowers adds a step to a wave for each result of a primary in an earlier wave.

@@ -30,6 +30,8 @@ type loans struct {
 
 	stepper *stepper // of the latest lock by multi-steps; nil if there was none
 	crowded bool     // wire.SlotResult.Crowded, of any slot
+	// overwrites says that the running evaluation replaces its keys without a look at them.
+	overwrites bool
 }
 
 // part is a slot in which the attempt has asked for locks.
@@ -39,7 +41,7 @@ type part struct {
 	first  bool          // object.Input.First
 	lender object.NodeID // the primary that has its hold
 	voter  object.NodeID // the follower to which multi-steps have carried its entry; 0: none
-	// together says that multi-steps have locked all its keys.
+	// together says that its entry may be applied by multi-steps: these have locked all its keys, or its rows need no order.
 	together bool
 
 	call    *Call   // that is being put together
@@ -291,7 +293,8 @@ func (ls *loans) completeLock(s *wire.Step) {
 func (ls *loans) take(c *Call) error {
 	p, reply := ls.bySlot[c.Slot], &c.Step.Reply
 	waiting, err := p.waiting, c.failure()
-	p.call, p.waiting, p.together = nil, nil, false
+	p.call, p.waiting = nil, nil
+	p.together = ls.overwrites && ls.stepper != nil && ls.stepper.serves(ls.t.courier, c.Slot) && ls.stepper.primary(c.Slot) == reply.Lender.Node
 	if err == nil && len(reply.Keys) != len(waiting) {
 		err = errReply
 	}

@@ -13,6 +13,7 @@ import (
 // take one message for each node and window of a phase, and no operation:
 //
 //	Lock              SlotLock at the primary ── SlotCompare at one follower
+//	Lock, overwrites  SlotOverwrite at the primary, and at the same time any step at one follower
 //	Check             SlotCheck at the primary ── SlotVote at one follower
 //	Prepare, Commit   SlotPropose at the primary ── SlotVote at one follower
 //	Finish            SlotApply at all replicas ── SlotDrop at the primary, which at the home slot is Forget
@@ -191,7 +192,12 @@ func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
 		return calls, nil
 	}
 	ls.stepper = s
-	for i, o := range s.lock(t.courier, ls.host, calls) {
+	lock := s.lock
+	if ls.overwrites {
+		lock = s.lockForOverwrite
+	}
+	s.template.Patience, s.template.Lasts, s.template.Home = calls[0].Step.Patience, calls[0].Step.Lasts, calls[0].Step.Home
+	for i, o := range lock(t.courier, ls.host, calls) {
 		if !o.agreed() {
 			left = append(left, calls[i]) // it joins the hold, if there is one
 			continue
@@ -255,7 +261,6 @@ func mayBeMany(e object.ElementRef) bool {
 
 // lock runs locks. Where a follower agrees, a majority has the lent rows.
 func (s *stepper) lock(c Courier, h Host, calls []*Call) []outcome {
-	s.template.Patience, s.template.Lasts, s.template.Home = calls[0].Step.Patience, calls[0].Step.Lasts, calls[0].Step.Home
 	x := exchange{stepper: s, calls: calls, patience: multiPatience, followerPatience: comparePatience}
 	x.atPrimary = func(call *Call, _ wave) wire.SlotStep {
 		return wire.SlotStep{Kind: wire.SlotLock, Slot: call.Slot, Keys: call.Step.Keys}
