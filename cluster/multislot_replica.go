@@ -46,6 +46,7 @@ type readScratch struct {
 	reader   dynamo.SlotReader
 	upcoming Upcoming
 	states   []byte
+	visits   []stored // by slot: its partition's latest batch, without its commit
 }
 
 // serveRead answers a peer on another goroutine, since the link must not wait for a partition in a long step.
@@ -83,13 +84,14 @@ func (r *slotReplica) Read(m *wire.MultiRead) (slots []wire.SlotReply, seen []mu
 		s = new(readScratch)
 	}
 	defer r.idleReads.Put(s)
-	s.states = s.states[:0]
+	s.states, s.visits = s.states[:0], s.visits[:0]
 	for i := range m.Slots {
 		if i%UpcomingKeys == 0 {
 			r.prefetchReads(s, m.Slots[i:min(i+UpcomingKeys, len(m.Slots))])
 		}
 		var last stored
 		slots[i], last = r.readSlot(s, m, i, &at)
+		s.visits = append(s.visits, last)
 		if slots[i].Digest != 0 && last.batch > last.part.durable.Load() {
 			seen = append(seen, multislot.Batch{Partition: last.part.number, Number: last.batch})
 		}
@@ -99,7 +101,31 @@ func (r *slotReplica) Read(m *wire.MultiRead) (slots []wire.SlotReply, seen []mu
 		n := len(slots[i].States)
 		slots[i].States, states = states[:n:n], states[n:]
 	}
+	if m.Guarded {
+		r.dropChanged(s, m, slots, &at)
+	}
 	return slots, seen
+}
+
+// dropChanged declines the slots that have changed since they were read. The other slots then have the rows of one instant, which
+// multiread.Options.AtomicReplies relies on.
+func (r *slotReplica) dropChanged(s *readScratch, m *wire.MultiRead, slots []wire.SlotReply, at *instant) {
+	for i, visit := range s.visits[:max(len(slots)-1, 0)] {
+		if slots[i].Digest == 0 || visit.part.applied() == visit.batch {
+			continue
+		}
+		s.states = s.states[:0]
+		if again, _ := r.readSlot(s, m, i, at); again.Digest != slots[i].Digest {
+			slots[i] = wire.SlotReply{}
+		}
+	}
+}
+
+// applied returns the number of the partition's latest batch.
+func (p *partition) applied() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.core.Applied()
 }
 
 func (r *slotReplica) prefetchReads(s *readScratch, slots []wire.SlotRead) {
@@ -198,7 +224,7 @@ func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multi
 		}
 		var last uint64
 		// The coordinator has stopped waiting, so nobody might release a lock.
-		if late := m.Steps[i].Kind == wire.SlotLock && at.now > deadline; !late {
+		if late := m.Steps[i].Kind.Locks() && at.now > deadline; !late {
 			last, batches = p.stepSlotLocked(at, m, i, &results[i], batches)
 		}
 		p.mu.Unlock()

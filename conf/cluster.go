@@ -298,12 +298,12 @@ func clusterSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.SyncTransactions }),
 		}, {
 			Name: "multi-by-slot", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Run `MULTI`, `XREAD` and `XREADGROUP` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction.",
+			Doc:   "Run `MULTI` and commands such as `MGET`, `MSET` and `DEL` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction.",
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
 		}, {
 			Name: "pipeline-order", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "In which order the commands of a [pipeline](transactions.md#pipelines) take effect in a cluster.",
-			codec: enum(func(c *Config) *PipelineOrder { return &c.PipelineOrder }, PipelineOrderNormal, PipelineOrderStrict, PipelineOrderOff),
+			codec: enum(func(c *Config) *PipelineOrder { return &c.PipelineOrder }, PipelineOrderStrict, PipelineOrderNormal, PipelineOrderOff),
 		}, {
 			Name: "transaction-max-keys", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "How many keys a [transaction over several slots](limits.md#transactions) may touch.",

@@ -260,7 +260,7 @@ func Default() Config {
 		ClusterCommands:         true,
 		Sentinel:                Off,
 		Rebalance:               RebalanceAuto,
-		PipelineOrder:           PipelineOrderNormal,
+		PipelineOrder:           PipelineOrderStrict,
 		TransferRate:            64 * mb,
 		ClusterName:             "rondo",
 		Replicas:                3,

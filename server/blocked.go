@@ -10,7 +10,6 @@ import (
 	"github.com/rondokv/rondo/cluster/operation/recovery"
 	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -30,13 +29,14 @@ type blocking struct {
 // blockingPop is BLPOP or one of its variants. It runs as an ordinary pop. If that finds nothing it waits for its turn at one of the keys,
 // and pops from that key, until its time is up. If its client goes during that pop, the element is given back.
 //
-// In a cluster and below LINEAR, keys of several slots are popped one at a time from the start, in the order of the arguments. A move between two
-// slots is a spanning transaction, which begins only if the source exists.
+// In a cluster and below LINEAR, it first finds the earliest of its keys that exists. It pops from that key in a transaction with the earlier
+// keys, or alone if it runs slot by slot. A move between two slots is a spanning transaction, which begins only if the source exists.
 type blockingPop struct {
 	blocking
 	awaited command.Awaited
 	linear  bool // it is at LINEAR
-	apart   bool // its keys are in several slots of a cluster, and it looks at them one by one
+	apart   bool // its keys are in several slots of a cluster, and it looks which of them exist
+	bySlot  bool // it need not be atomic
 }
 
 const (
@@ -100,7 +100,7 @@ func (b *blockingPop) first() bool {
 		b.linear = s.exec.Linear(keys, true)
 		if s.exec.Locate(keys).Several && !s.exec.Topology.Standalone() {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
-			b.apart = s.exec.Splits(keys, true, route.BelowLinear) && !command.OverLimit(op)
+			b.apart, b.bySlot = !b.linear && !command.OverLimit(op), s.exec.Splits(keys, true)
 		}
 		if b.apart {
 			return b.popFirstOf(indexes(len(b.awaited.Keys)))
@@ -220,7 +220,7 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 	for _, i := range b.existing(keys) {
 		args := b.args
 		if len(b.awaited.Keys) > 1 {
-			args = corecmd.FromOne(args, b.awaited.Keys[i].Name)
+			args = corecmd.FromSome(args, b.namesUpTo(keys, i))
 		}
 		b.run(b.e, args)
 		// A key of another type is refused by the first try only: while the command waits, it may become the right type.
@@ -234,6 +234,16 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 		b.empty(i)
 	}
 	return false
+}
+
+// namesUpTo returns the names of the keys that a pop from one of some keys needs. An earlier key may have got an element since it was read.
+func (b *blockingPop) namesUpTo(keys []int, last int) (names [][]byte) {
+	for _, i := range keys[:slices.Index(keys, last)+1] {
+		if i == last || !b.bySlot {
+			names = append(names, b.awaited.Keys[i].Name)
+		}
+	}
+	return names
 }
 
 // existing returns the keys that may have an element. It reads them all at once, where pops would have to run one by one,

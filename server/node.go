@@ -35,6 +35,8 @@ type Node interface {
 	// WatchRows sets who is notified of changed keys, for CLIENT TRACKING.
 	WatchRows(cluster.RowWatch)
 
+	// Survey is a cheap look at many keys, for a client that waits for them.
+	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
 	// Wait returns a waiter for writes of some keys.
 	Wait(keys []object.KeyRef, what turn.For, slot func(key object.KeyRef) object.Slot) *cluster.Waiter
 

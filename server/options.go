@@ -232,7 +232,7 @@ type Settings struct {
 	PlainTransactions bool
 	// MultiBySlot runs MULTI and reads of streams slot by slot where that is possible, unless they are at LINEAR.
 	MultiBySlot bool
-	// PipelineOrder is "normal", "strict" or "off": see docs/transactions.md. Empty means "normal".
+	// PipelineOrder is "strict", "normal" or "off": see docs/transactions.md. Empty means "strict".
 	PipelineOrder string
 	// Transactions are the limits of a transaction over several slots.
 	Transactions span.Limits

@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/operation/turn"
-	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -191,7 +190,7 @@ func (b *blockingRead) tryActive(due []int) bool {
 		return false
 	}
 	sieve.choose(active)
-	if b.s.exec.Splits(b.keys, b.e.write, route.BelowQuorum) {
+	if b.s.exec.Splits(b.keys, b.e.write) {
 		if len(due) < len(b.all) {
 			sieve.confirm(false)
 		}

@@ -19,7 +19,7 @@ import (
 // Larger rows are left to a Read, which gets more time for them and copies them less often.
 const (
 	maxStateBytes  = 16 << 10 // of one key
-	maxStatesBytes = 1 << 20  // of one reply
+	maxStatesBytes = 1 << 20  // of one reply. Further keys come without their long strings, up to twice that size
 )
 
 // SlotReader answers the slots of MultiReads. That changes nothing in a partition, so it is no step, and needs no Workspace and no Ready.
@@ -48,7 +48,7 @@ func (*SlotReader) Prefetch(p *Partition) {
 func (r *SlotReader) Read(p *Partition, states []byte, m *wire.MultiRead, i int) (digest uint64, _ []byte) {
 	en, s := &p.en, &m.Slots[i]
 	p.voter.Prefetch() // its memory arrives while the rows are read
-	if len(states) > maxStatesBytes || en.Host.Observe(m.HLC) != nil || ring.Epoch(m.Epoch) != en.Place.Ring.Epoch() || !en.Place.Leads() {
+	if len(states) > 2*maxStatesBytes || en.Host.Observe(m.HLC) != nil || ring.Epoch(m.Epoch) != en.Place.Ring.Epoch() || !en.Place.Leads() {
 		return 0, states
 	}
 	digest, all := r.describe(en, states, s)
@@ -64,14 +64,14 @@ func (r *SlotReader) Read(p *Partition, states []byte, m *wire.MultiRead, i int)
 // describe is Read without the checks of whether this node's rows may count.
 func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (digest uint64, _ []byte) {
 	x, before := &r.exec, states
-	if err := r.load(en, s); err != nil {
+	if err := r.load(en, s, !s.States || len(states) > maxStatesBytes); err != nil {
 		return 0, before // the full operation reports the error
 	}
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
-		// A state lacks a detached string. The key row does not describe a paged string, nor whether a hash has outlived its fields.
+		// Release 0.8 cannot use a state that lacks its string. The key row does not describe a paged string, nor whether a hash has outlived its fields.
 		// A key of several types is loaded whole.
-		unsent := k.Row.EncodedLen() > maxStateBytes || s.States && k.Row.Value.Unloaded != 0
+		unsent := k.Row.EncodedLen() > maxStateBytes || s.States && k.Row.Value.Unloaded != 0 && !en.Opts.UpgradeFinished()
 		if unsent || object.Paged(k) || k.ElementsExpireAt() != 0 || s.Elements != nil && k.Mixed() {
 			return 0, before
 		}
@@ -80,7 +80,7 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 		if s.Elements != nil {
 			k.Row.Packed, k.Runs = nil, k.Runs[:0] // only the elements that were compared are sent
 		} else if k.Row.HasElements {
-			digest += rows.SumOf(k) // each replica may have removed the elements that the other still has
+			digest += k.Sum() // with the tombstones, since an element may have come and gone between two passes
 		}
 		if s.States {
 			start := len(states)
@@ -94,8 +94,8 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 	return max(digest, 1), states
 }
 
-// load reads the keys of a slot, and the elements that are asked for.
-func (r *SlotReader) load(en *local.Env, s *wire.SlotRead) error {
+// load reads the keys of a slot, and the elements that are asked for. heads is that of object.ReadSet.
+func (r *SlotReader) load(en *local.Env, s *wire.SlotRead, heads bool) error {
 	r.refs = r.refs[:0]
 	for key, encoded := range s.Elements {
 		if !bytes.Equal(encoded, r.encoded) {
@@ -115,7 +115,7 @@ func (r *SlotReader) load(en *local.Env, s *wire.SlotRead) error {
 	if err := r.checkWhole(en, s); err != nil {
 		return err
 	}
-	return en.LoadView(&r.exec, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys, Elements: r.refs, Heads: !s.States}, local.FromData)
+	return en.LoadView(&r.exec, &r.scratch, s.Slot, &object.ReadSet{Keys: s.Keys, Elements: r.refs, Heads: heads}, local.FromData)
 }
 
 var errNotPacked = errors.New("the collection is too large for a multi-read")

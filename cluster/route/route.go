@@ -29,25 +29,15 @@ func (p Path) String() string {
 	return [...]string{"unchosen", "local", "joint", "quorum", "register", "two-phase commit", "at home", "slot by slot"}[p]
 }
 
-// Split says when a cluster splits an operation on several slots.
-type Split uint8
-
-const (
-	// Never is for scripts, WATCH, commands such as RENAME, and a MULTI that has any of these.
-	Never Split = iota
-	// BelowQuorum is for any other MULTI, XREAD and XREADGROUP. Two settings extend it to all levels below LINEAR.
-	BelowQuorum
-	// BelowLinear is for MGET, MSET, DEL and their variants, which caches send with hundreds of keys, and for blocking pops.
-	BelowLinear
-)
-
 // Operation has the facts of an operation that decide its path.
 type Operation struct {
 	Write bool
 	// Level is the write level of a write, and the read level of a read.
 	Level        quorum.Choice
 	SeveralSlots bool
-	Split        Split
+	// Divisible marks an operation that may run slot by slot: MGET, MSET, DEL and their variants, XREAD, XREADGROUP, blocking pops, and a
+	// MULTI without WATCH, scripts or commands such as RENAME.
+	Divisible bool
 	// Compound marks MULTI, a script, or a command on several keys. It matters only for a write in a cluster.
 	Compound bool
 	// Dependent marks a write whose reply or result depends on the old state of its keys. That is every write except a blind SET.
@@ -111,10 +101,7 @@ func (r Route) Fits(c Cluster) bool {
 }
 
 func (op Operation) splits(c Cluster) bool {
-	if op.Split == Never || op.linear() {
-		return false
-	}
-	return op.Split == BelowLinear || c.MultiBySlot || c.PlainTransactions || !op.majority(c)
+	return op.Divisible && !op.linear() && (c.MultiBySlot || c.PlainTransactions || !op.majority(c))
 }
 
 func (op Operation) linear() bool { return op.Level.Level == quorum.Linear }

@@ -28,7 +28,6 @@ func TestChoose(t *testing.T) {
 		flush       = paths{Local, Quorum, Quorum, Quorum, Quorum, Quorum}
 		indivisible = paths{Joint, TwoPhase, TwoPhase, TwoPhase, TwoPhase, TwoPhase}
 		divisible   = paths{Joint, BySlot, TwoPhase, BySlot, BySlot, TwoPhase}
-		bulk        = paths{Joint, BySlot, BySlot, BySlot, BySlot, TwoPhase}
 	)
 	for _, row := range []struct {
 		name string
@@ -43,16 +42,16 @@ func TestChoose(t *testing.T) {
 		{"SET in a one-slot database", Operation{Write: true, OneSlotDB: true}, transaction},
 		{"EVAL_RO or WATCH in one slot", Operation{Compound: true}, plain},
 		{"EVAL or MULTI in one slot", Operation{Write: true, Compound: true}, transaction},
-		{"MSET in one slot", Operation{Write: true, Compound: true, Split: BelowLinear}, transaction},
+		{"MSET in one slot", Operation{Write: true, Compound: true, Divisible: true}, transaction},
 		{"a step of two-phase commit", Operation{InTransaction: true}, step},
 		{"FLUSHDB", Operation{Write: true, Flush: true}, flush},
 		{"FLUSHDB that a peer sends to the register", Operation{Write: true, Flush: true, InTransaction: true}, flush},
 		{"WATCH", Operation{SeveralSlots: true}, indivisible},
 		{"EVAL or RENAME", Operation{Write: true, Compound: true, SeveralSlots: true}, indivisible},
-		{"MULTI", Operation{Write: true, Compound: true, SeveralSlots: true, Split: BelowQuorum}, divisible},
-		{"XREAD", Operation{SeveralSlots: true, Split: BelowQuorum}, divisible},
-		{"MGET", Operation{SeveralSlots: true, Split: BelowLinear}, bulk},
-		{"MSET", Operation{Write: true, Compound: true, SeveralSlots: true, Split: BelowLinear}, bulk},
+		{"MULTI", Operation{Write: true, Compound: true, SeveralSlots: true, Divisible: true}, divisible},
+		{"XREAD", Operation{SeveralSlots: true, Divisible: true}, divisible},
+		{"MGET", Operation{SeveralSlots: true, Divisible: true}, divisible},
+		{"MSET", Operation{Write: true, Compound: true, SeveralSlots: true, Divisible: true}, divisible},
 	} {
 		for i, c := range columns {
 			row.op.Level.Level = c.level

@@ -35,15 +35,8 @@ func (c *Invocation) forwarded() command.Invocation {
 
 // Run runs the operation of a step's command, in the order of the pipeline. RunScript is for a command.Program.
 func (x *Executor) Run(t *Step, op command.Op, at Location) {
-	split := route.BelowLinear
-	switch t.Command.Split {
-	case command.SplitNone:
-		split = route.Never
-	case command.SplitOwn:
-		split = route.BelowQuorum
-	}
 	t.write, at.Several = t.Command.Write, at.Several || x.Confirm != nil
-	x.sequencer().add(&runnable{t: t, op: op, at: at, decision: x.decide(t, op, at, split)})
+	x.sequencer().add(&runnable{t: t, op: op, at: at, decision: x.decide(t, op, at, t.Command.Split != command.SplitNone)})
 }
 
 // Probe starts a read of one key that is a part of another command. Probes overlap at every level. REQUIRES: only probes are pending.
@@ -71,11 +64,11 @@ func (x *Executor) Measure(read Invocation) (bytes int, long *command.Long, know
 	return ReplySize(&t.Reply), t.Long(), true
 }
 
-// Splits reports whether an operation on these keys runs slot by slot. It is for callers that make the parts themselves.
-func (x *Executor) Splits(keys []object.KeyRef, write bool, split route.Split) bool {
+// Splits reports whether a divisible operation on these keys runs slot by slot. It is for callers that make the parts themselves.
+func (x *Executor) Splits(keys []object.KeyRef, write bool) bool {
 	at := x.Locate(keys)
 	level := levelOf(x.Levels.forKeys(x.Topology, keys, at.Slot), write)
-	return x.choose(&route.Operation{Write: write, Level: level, SeveralSlots: at.Several, Split: split}, at.Slot).Path == route.BySlot
+	return x.choose(&route.Operation{Write: write, Level: level, SeveralSlots: at.Several, Divisible: true}, at.Slot).Path == route.BySlot
 }
 
 // Linear reports whether an operation on these keys is at LINEAR.

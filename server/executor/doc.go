@@ -12,7 +12,7 @@
 //	ServeWaiters waits until the blocked clients that the steps have woken have their replies
 //	Complete     turns the result of a step into its reply
 //
-// In a cluster, the sequencer queues writes, and the reads that may share their stage, until another read arrives or Settle is called. It
+// In a cluster, the sequencer queues writes, and the reads that may share a stage, until another read arrives or Settle is called. It
 // then starts them in the stages that package order chooses.
 //
 // decide finds the levels and calls route.Choose. The route then travels to the node in the call. If the route is BySlot, each part gets

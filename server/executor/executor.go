@@ -33,7 +33,7 @@ type Node interface {
 	Finish(calls []*cluster.Call)
 	Present() object.HLC
 	Time() timing.Time
-	Survey(s cluster.Survey, see func(key int, in *object.Input, v *object.View))
+	Snapshot(keys []object.KeyRef, slotOf func(object.KeyRef) object.Slot, level quorum.Level) cluster.Snapshot
 	Remote(object.Slot, quorum.Choice) bool
 	blockedClients
 }
@@ -191,10 +191,10 @@ type decision struct {
 }
 
 // decide returns the decision for a client's operation. REQUIRES: t.write is set, and t.Command or t.body.
-func (x *Executor) decide(t *Step, op command.Op, at Location, split route.Split) decision {
+func (x *Executor) decide(t *Step, op command.Op, at Location, divisible bool) decision {
 	levels := x.Levels.forOp(x.Topology, op, at.Slot)
 	facts := route.Operation{
-		Write: t.write, Level: levelOf(levels, t.write), SeveralSlots: at.Several, Split: split,
+		Write: t.write, Level: levelOf(levels, t.write), SeveralSlots: at.Several, Divisible: divisible,
 		OneSlotDB: object.DBSet(x.shared.opt.Layout).Has(t.DB),
 	}
 	if t.write && !x.Topology.Standalone() { // the test only saves time
@@ -207,7 +207,7 @@ func (x *Executor) decide(t *Step, op command.Op, at Location, split route.Split
 
 // start is decide and dispatch, for an operation that is never split and does not pass the sequencer.
 func (x *Executor) start(t *Step, op command.Op, at Location) {
-	x.dispatch(t, op, at.Slot, x.decide(t, op, at, route.Never))
+	x.dispatch(t, op, at.Slot, x.decide(t, op, at, false))
 }
 
 // dispatch runs an operation on its path as far as possible without waiting. slot is the slot of its first key.

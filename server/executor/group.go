@@ -1,7 +1,6 @@
 package executor
 
 import (
-	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command"
 )
@@ -67,7 +66,7 @@ func (x *Executor) RunGroup(g *Group, slot object.Slot) {
 	t := &g.step
 	t.DB, t.body, t.write, t.grouped = g.members[0].DB, &g.body, true, true
 	op, at := command.NewMulti(g.ops, nil).Using(&x.shared.buffers), Location{Slot: slot}
-	x.sequencer().add(&runnable{t: t, op: op, at: at, decision: x.decide(t, op, at, route.Never), group: g})
+	x.sequencer().add(&runnable{t: t, op: op, at: at, decision: x.decide(t, op, at, false), group: g})
 }
 
 // DiscardGroup gives back a group that will not run.

@@ -10,7 +10,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// MGET, EXISTS and TOUCH first run whole, as a cluster.MultiRead. They are split only if a slot needs a full operation.
+// Where MGET, EXISTS and TOUCH run slot by slot, they first run whole, as a cluster.MultiRead. They are split only if a slot needs a full operation.
 
 // readsTogether reports whether a command that runs slot by slot begins as a multi-read.
 func (x *Executor) readsTogether(t *Step, op command.Op) bool {

@@ -37,7 +37,7 @@ type runnable struct {
 
 // pipelineState is what an executor remembers to keep the order of its commands.
 type pipelineState struct {
-	// The commands that have not started, and their descriptions. They wait for further writes that could share their transaction.
+	// The commands that have not started, and their descriptions. They wait for further commands that could share their stage.
 	requests []runnable
 	steps    []order.Step
 
@@ -46,7 +46,7 @@ type pipelineState struct {
 
 	running  order.Step // describes the pending steps, which all overlap
 	timedOut bool       // see InDoubt
-	admitted bool       // a mixed stage of the running flush has passed the gate
+	admitted bool       // a mixed stage or a snapshot of the running flush has passed the gate
 }
 
 // class is what the writes of a shared transaction have in common.
@@ -72,9 +72,11 @@ func (x *Executor) BeginPipeline(commands int) {
 // InDoubt reports whether a settled write of a strict pipeline may still take effect. A command with an effect must get ErrAfterTimeout then.
 func (x *Executor) InDoubt() bool { return x.pipeline.timedOut }
 
-func (q sequencer) mode() order.Mode { return cmp.Or(q.x.Order, q.x.shared.settings.Load().Order) }
+func (q sequencer) mode() order.Mode {
+	return cmp.Or(q.x.Order, q.x.shared.settings.Load().Order, order.Strict)
+}
 
-// add queues a write, or a read that may share the stage of queued writes. It starts any other read when the order allows it.
+// add queues a write, or a read that may share a stage. It starts any other read when the order allows it.
 func (q sequencer) add(r *runnable) {
 	x := q.x
 	if x.Topology.Standalone() { // its steps take effect when they start
@@ -89,7 +91,7 @@ func (q sequencer) add(r *runnable) {
 	}
 	r.levels = x.Levels
 	step := q.describe(r)
-	if !step.Write && step.Key == 0 {
+	if !step.Write && step.Key == 0 && !order.Gathers(q.mode(), &step) {
 		q.flush()
 		q.startAlone(r, &step)
 		return
@@ -118,9 +120,11 @@ func (q sequencer) describe(r *runnable) order.Step {
 	if (write || q.takesRead()) && s.Reach == order.OneSlot && q.mode() != order.Off {
 		s.Key = x.shared.mixer.keyOf(x, r)
 	}
+	transaction := route.Operation{Write: true, Level: levelOf(levels, write), Compound: true}
+	s.MaySpan = x.choose(&transaction, r.at.Slot).Path == route.Register
 	if write {
 		s.Overwrite = r.overwrite()
-	} else if s.Key == 0 {
+	} else if s.Key == 0 && !r.mayJoinSnapshot(x) {
 		return s
 	}
 	s.Commands, s.Bytes = max(len(r.t.commands()), 1), r.t.argumentBytes()
@@ -128,8 +132,7 @@ func (q sequencer) describe(r *runnable) order.Step {
 		q.class, q.classes = c, q.classes+1
 	}
 	if !write || r.shareable(x, s.Reach) { // for a read, see separateUnshareable
-		transaction := route.Operation{Write: true, Level: levels.Write, Compound: true}
-		s.Class, s.MaySpan = q.classes, x.choose(&transaction, r.at.Slot).Path == route.Register
+		s.Class = q.classes
 	}
 	return s
 }
@@ -162,7 +165,11 @@ func (q sequencer) flush() {
 			done += q.runMixed(all[done:end], steps[done:end])
 			continue
 		}
-		if stage.Shared {
+		if stage.Snapshot && q.runSnapshot(all[done:end]) {
+			done = end
+			continue
+		}
+		if stage.Shared && !stage.Snapshot {
 			ran := q.runShared(all[done:end])
 			if ran > 0 {
 				// Scripts that ended their transaction early will do so again, and the keys of the remaining commands are locked in vain.
@@ -199,6 +206,18 @@ func (q sequencer) runShared(requests []runnable) int {
 	q.x.Levels = requests[0].levels
 	tx := sharedTransaction{x: q.x, requests: requests}
 	return tx.run()
+}
+
+// runSnapshot runs reads as one snapshot, and reports whether they have their results. Otherwise each read must run by itself.
+func (q sequencer) runSnapshot(requests []runnable) bool {
+	if refusal := q.await(&order.Step{Reach: order.Spanning}); refusal != "" {
+		return false
+	}
+	q.x.Levels = requests[0].levels
+	q.nextCommand()
+	defer func(admitted bool) { q.admitted = admitted }(q.admitted)
+	q.admitted = true
+	return requests[0].admit(q.x) && runSnapshot(q.x, requests)
 }
 
 // runMixed runs a mixed stage, and returns its length. If it returns 0, nothing was stored, and it has changed the steps so that they form
@@ -278,6 +297,9 @@ func (r *runnable) start(x *Executor) {
 	x.dispatch(r.t, r.op, r.at.Slot, r.decision)
 	x.groups.add(r.group) // only now, since dispatch may settle the earlier groups
 }
+
+// admit waits at the gate for a stage that begins with this request. After false, the request will get the refusal when it starts.
+func (r *runnable) admit(x *Executor) bool { return x.admit(r.t, r.op, r.at.Slot, r.decision) == nil }
 
 // answer sets the reply of a request that gets no call of its own.
 func (r *runnable) answer(x *Executor, reply resp.Value) {

@@ -58,7 +58,7 @@ func (x *Executor) applyOptions(p *command.Program, options command.Options) {
 func (x *Executor) startProgram(t *Step, p *command.Program) {
 	at, reach := x.Locate(p.Reads().Keys), p.Reach()
 	at.Several = at.Several || p.NeedsAll() || p.Elsewhere()
-	d := x.decide(t, p, at, route.Never)
+	d := x.decide(t, p, at, false)
 	x.dispatch(t, p, at.Slot, d)
 	if at.Several || reach == command.ReachSlot {
 		return

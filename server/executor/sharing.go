@@ -14,13 +14,15 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// sharedTransaction runs consecutive writes of a pipeline as one operation.
+// sharedTransaction runs consecutive writes of a pipeline as one operation, or the unsteady parts of a snapshot.
 type sharedTransaction struct {
 	x        *Executor
 	requests []runnable
 	step     Step
 	// validation is set for a mixedStage, whose requests include the reads of written keys.
 	validation *span.Validation
+	// unlimited marks the parts of one command, which cannot run one after the other instead.
+	unlimited bool
 }
 
 // maxSharedKeys is how many keys a command may have to share a transaction.
@@ -50,7 +52,7 @@ func (tx *sharedTransaction) run() (done int) {
 	switch t := &tx.step; {
 	case t.call.Err == nil && t.Reply.Kind == resp.KindArray:
 		done = tx.distribute(t.Reply.Elems)
-	case tx.mayHaveStored():
+	case t.write && tx.mayHaveStored():
 		for ; done < len(tx.requests); done++ {
 			tx.answer(&tx.requests[done], t.Reply)
 		}
@@ -74,7 +76,7 @@ func (tx *sharedTransaction) start() {
 			ops, commands = append(ops, r.op), append(commands, r.t.forwarded())
 		}
 	}
-	t.DB, t.write, t.awaited = tx.requests[0].t.DB, true, true
+	t.DB, t.write, t.awaited = tx.requests[0].t.DB, tx.requests[0].t.write, true
 	op := command.NewPipeline(ops)
 	if p := ProgramOf(op); p != nil {
 		options.Spans = true
@@ -90,7 +92,10 @@ func (tx *sharedTransaction) start() {
 
 // restrict sets the conditions of the transaction's two-phase commit.
 func (tx *sharedTransaction) restrict(m *cluster.MultiSlot) {
-	m.Limits.Bytes, m.Validation = min(cmp.Or(m.Limits.Bytes, maxSharedBytes), maxSharedBytes), tx.validation
+	m.Validation = tx.validation
+	if !tx.unlimited {
+		m.Limits.Bytes = min(cmp.Or(m.Limits.Bytes, maxSharedBytes), maxSharedBytes)
+	}
 }
 
 // mayHaveStored reports whether a transaction that has no replies may have taken effect.

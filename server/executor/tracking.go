@@ -11,7 +11,7 @@ import (
 // Track returns the operation to run in place of a command's operation. REQUIRES: x.Tracking is set.
 func (x *Executor) Track(c *Command, op command.Op) command.Op {
 	keys := op.Reads().Keys
-	elsewhere := !c.Write && (x.Linear(keys, false) || c.Split == command.SplitNone && x.Locate(keys).Several)
+	elsewhere := !c.Write && (x.Linear(keys, false) || x.Locate(keys).Several && !(c.Split != command.SplitNone && x.Splits(keys, false)))
 	return x.Tracking.Track(c.Facts, op, elsewhere)
 }
 

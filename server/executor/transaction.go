@@ -135,9 +135,7 @@ func (tx *Transaction) Route(maySplit bool) {
 	}
 	write := tx.writes()
 	op := route.Operation{Write: write, Level: levelOf(levels, write), SeveralSlots: tx.at.Several, Compound: true}
-	if maySplit && tx.divisible() {
-		op.Split = route.BelowQuorum
-	}
+	op.Divisible = maySplit && tx.divisible()
 	path := x.choose(&op, tx.at.Slot).Path
 	tx.linear = levels.Linear(op.Write)
 	tx.bySlot = path == route.BySlot

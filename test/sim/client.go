@@ -298,6 +298,10 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 		w.keys[c.key].lax = w.keys[c.key].lax || rec.write && !rec.byDefault()
 	}
 	chosen := rec.route(w)
+	if chosen.Path == route.TwoPhase && rec.takesSnapshot() {
+		cl.readSnapshot(n, rec)
+		return
+	}
 	if chosen.Path == route.TwoPhase {
 		cl.coordinate(n, rec)
 		return

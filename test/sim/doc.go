@@ -96,7 +96,7 @@
 //
 // With the feature pipelines, clients send up to eight commands together, with any value of pipeline-order. Package order divides them into
 // stages, and command.NewPipeline runs each shared stage. The simulator takes the place of the server's executor: it describes the
-// commands, and waits between the stages and between the commands of one slot.
+// commands, and waits between the stages and between the commands of one slot. Most reads of several slots run as snapshots of package multiread.
 //
 // # Workers
 //

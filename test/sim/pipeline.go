@@ -4,13 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/operation/multiread"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/route/order"
-	"github.com/rondokv/rondo/cluster/wire"
-	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server/command/corecmd"
 )
 
@@ -23,7 +19,9 @@ type pipeline struct {
 	mode       order.Mode
 	transacts  bool // see record.transacts
 	replicas   int
+	alone      bool // the ring has one member
 	writesOnly bool // so that its stages get long
+	readsOnly  bool // likewise
 	commands   []piped
 	steps      []order.Step // by command
 
@@ -53,8 +51,10 @@ func (c *client) sendPipeline(n *node) bool {
 	if !w.plan.has(featurePipelines) || !r.chance(0.15) {
 		return false
 	}
-	p := &pipeline{client: c, node: n, life: n.life, mode: oneOf(r, order.Normal, order.Normal, order.Strict, order.Off), replicas: w.ring.Replicas()}
-	p.writesOnly = r.chance(0.5)
+	p := &pipeline{client: c, node: n, life: n.life, mode: oneOf(r, order.Strict, order.Strict, order.Normal, order.Off), replicas: w.ring.Replicas()}
+	p.alone = len(w.doc.Members) == 1
+	p.writesOnly = r.chance(0.4)
+	p.readsOnly = !p.writesOnly && r.chance(0.4)
 	if g := oneOf(r, w.plan.register.groups...); !g.ledger && r.chance(0.5) {
 		p.drawOnGroup(&g)
 	} else {
@@ -100,7 +100,7 @@ func (p *pipeline) drawOnClientKeys() {
 
 func (p *pipeline) add(levels [2]quorum.Choice, draw func() command) {
 	c := draw()
-	for p.writesOnly && c.verb.reads() {
+	for p.writesOnly && c.verb.reads() || p.readsOnly && !c.verb.reads() {
 		c = draw()
 	}
 	p.commands = append(p.commands, piped{command: c, levels: levels})
@@ -111,17 +111,14 @@ func (p *pipeline) describe(i int) order.Step {
 	w, c := p.node.w, &p.commands[i]
 	key := &w.plan.keys[c.key]
 	s := order.Step{Write: !c.verb.reads(), Linear: c.level() == atLinear, Slot: key.slot, Commands: 1}
-	if !s.Write {
-		return s
-	}
 	if calls := (speller{key: key}).spell(&c.command); c.scripted {
 		s.Reach = order.Unknown
-	} else if corecmd.Overwrites(calls...) {
+	} else if s.Write && corecmd.Overwrites(calls...) {
 		s.Overwrite = calls[0].Name
 	}
 	s.Class = 1 + slices.IndexFunc(p.commands, func(o piped) bool { return o.levels == c.levels })
 	shared := route.Choose(route.Operation{Write: true, Level: c.level(), Compound: true},
-		route.Cluster{Standalone: len(w.doc.Members) == 1, Replicas: p.replicas, PlainTransactions: !p.transacts})
+		route.Cluster{Standalone: p.alone, Replicas: p.replicas, PlainTransactions: !p.transacts})
 	s.MaySpan = shared.Path == route.Register && (key.group != 0 || w.plan.has(featureMixed))
 	return s
 }
@@ -147,12 +144,8 @@ func (p *pipeline) idle() bool {
 // beginNext begins the next operation, unless that must wait for an answer.
 func (p *pipeline) beginNext() bool {
 	step := &p.steps[p.next]
-	if p.next >= p.stageEnd && step.Write {
-		end := p.next
-		for end < len(p.steps) && p.steps[end].Write {
-			end++
-		}
-		stage := order.Next(p.mode, p.steps[p.next:end])
+	if p.next >= p.stageEnd {
+		stage := order.Next(p.mode, p.steps[p.next:])
 		if stage.Shared && !p.idle() {
 			return false
 		}
@@ -229,11 +222,25 @@ func (p *pipeline) mayOverlap(run []piped) bool {
 	switch {
 	case keys[first.key].slot == keys[last.key].slot, first.scripted, last.scripted: // a script may touch any slot
 		return false
-	case p.mode != order.Normal:
-		return p.mode == order.Off
+	case p.mode == order.Off:
+		return true
+	case p.mode == order.Strict && slices.ContainsFunc(run, p.maySpan):
+		return false
 	}
 	kind := first.verb.bulkKind()
 	return kind != "" && !slices.ContainsFunc(run, func(c piped) bool { return c.verb.bulkKind() != kind || c.scripted || c.level() == atLinear })
+}
+
+// weak reports whether a command runs without transactions.
+func (p *pipeline) weak(c piped) bool {
+	level := c.level()
+	return level != atLinear && (!p.transacts || level.Sloppy || !level.Level.Majority(p.replicas))
+}
+
+// maySpan reports whether a command can join a transaction over several slots. The checks of the clients' keys allow that only in a mixed run.
+func (p *pipeline) maySpan(c piped) bool {
+	w := p.node.w
+	return !p.weak(c) && !p.alone && (w.plan.keys[c.key].group != 0 || w.plan.has(featureMixed))
 }
 
 // bulkKind is equal for all reads, and for the uses of one plain overwrite. It is empty for other commands.
@@ -252,11 +259,10 @@ func (v verb) bulkKind() string {
 // checkShared checks two commands of one operation. Neither may get another level, or need a majority, because of its neighbour.
 func (p *pipeline) checkShared(earlier, later *piped) {
 	w, rec, level := p.node.w, later.ran.rec, later.level()
-	weak := level != atLinear && (!p.transacts || level.Sloppy || !level.Level.Majority(p.replicas))
 	switch {
 	case earlier.levels != later.levels:
 		w.fail("I67 pipeline", later.key, "commands at %v and %v share %v", earlier.levels, later.levels, rec)
-	case rec.spans && weak:
+	case rec.spans && p.weak(*later):
 		w.fail("I67 pipeline", later.key, "a command at %v needs no transaction, and shares %v", level, rec)
 	case rec.outcome == succeeded:
 		if a, b := &rec.results[earlier.ran.i], &rec.results[later.ran.i]; a.applied && !a.stamp.Before(b.stamp) {
@@ -264,130 +270,3 @@ func (p *pipeline) checkShared(earlier, later *piped) {
 		}
 	}
 }
-
-// Every other plain read without elements runs as one slot of an MGET, which also reads keys of other slots. The checkers judge its answer
-// like that of any read.
-
-// multiReads is a node's driver of package multiread.
-type multiReads struct {
-	n      *node
-	reader dynamo.SlotReader
-	reads  []*multiRead
-}
-
-type multiRead struct {
-	*multiread.Read
-	call   *call
-	agreed bool // the call has its reply
-}
-
-func (rs *multiReads) forget() { rs.reads = nil }
-
-// run runs a client's call as a multi-read, if it can be one. If the result is false, the call must run as a full operation.
-func (rs *multiReads) run(c *call) (agreed bool) {
-	n, w, rec := rs.n, rs.n.w, c.rec
-	if rec.write || rec.script || rec.id%2 == 0 || c.ReadLevel == atLinear || len(n.parts) == 0 || len(c.Op.Reads().Elements) > 0 {
-		return false
-	}
-	keys := c.Op.Reads().Keys
-	for i := range w.plan.keys {
-		if k := &w.plan.keys[i]; k.slot != c.Slot && k.db == keys[0].DB && (i+int(rec.id))%3 == 0 {
-			keys = append(keys, k.ref())
-		}
-	}
-	r := &multiRead{call: c}
-	r.Read = multiread.Start(n.time(), rs, multiread.Options{
-		Self: n.id, Inc: n.inc, Ring: w.ringOf(n.target), Number: uint64(rec.id), Keys: keys, Level: c.ReadLevel.Level, Timeout: rec.timeout,
-		SlotOf: layout.Slot, Sick: n.sick,
-	})
-	rs.reads = append(rs.reads, r)
-	rs.tick(uint64(rec.id))
-	c.task.wait()
-	return r.agreed
-}
-
-func (rs *multiReads) tick(number uint64) {
-	n := rs.n
-	rs.step(number, func(r *multiread.Read) {
-		r.Tick(n.time())
-		if !r.Done() {
-			n.w.after(max(n.virtual(r.NextTick())-n.w.now, 20*microsecond), n, func() { rs.tick(number) })
-		}
-	})
-}
-
-// step gives an input to a read that is under way. At the read's end, it wakes the call's task.
-func (rs *multiReads) step(number uint64, input func(*multiread.Read)) {
-	i := slices.IndexFunc(rs.reads, func(r *multiRead) bool { return uint64(r.call.rec.id) == number })
-	if i < 0 {
-		return
-	}
-	r, c := rs.reads[i], rs.reads[i].call
-	input(r.Read)
-	if !r.Done() {
-		return
-	}
-	rs.reads = slices.Delete(rs.reads, i, i+1)
-	r.agreed = new(multiread.Evaluator).EvalSlot(r.Read, c.Op, c.Slot)
-	c.task.wake(0)
-}
-
-// receive reports whether a message belongs to a multi-read, and handles it.
-func (rs *multiReads) receive(from *node, m wire.Message) bool {
-	n := rs.n
-	switch m := m.(type) {
-	case *wire.MultiRead:
-		slots, seen := rs.read(m)
-		rs.n.whenDurable(seen, func() {
-			rs.Send(from.id, &wire.MultiReadReply{Header: wire.Header{HLC: n.Now(), ID: m.ID, Asker: m.Asker}, Slots: slots})
-		})
-	case *wire.MultiReadReply:
-		if err := n.Observe(m.HLC); err != nil {
-			m = &wire.MultiReadReply{Header: m.Header, Status: wire.StatusDrift}
-		}
-		rs.step(multiread.NumberOf(m.ID), func(r *multiread.Read) { r.Receive(n.time(), from.id, m) })
-	default:
-		return false
-	}
-	return true
-}
-
-func (rs *multiReads) read(m *wire.MultiRead) (slots []wire.SlotReply, seen []batch) {
-	n := rs.n
-	slots = make([]wire.SlotReply, len(m.Slots))
-	for i := 0; i < len(slots) && len(n.parts) > 0; i++ {
-		p := n.w.partitionOf(m.Slots[i].Slot)
-		part := n.parts[p]
-		slots[i].Digest, slots[i].States = rs.reader.Read(part, nil, m, i)
-		if part.Applied() > n.durable[p] {
-			seen = append(seen, batch{part: p, number: part.Applied()})
-		}
-	}
-	return slots, seen
-}
-
-// ReadOwn implements multiread.Host.
-func (rs *multiReads) ReadOwn(m *wire.MultiRead) (slots []wire.SlotReply, durable bool) {
-	slots, seen := rs.read(m)
-	if len(seen) > 0 {
-		rs.n.whenDurable(seen, func() {
-			rs.step(multiread.NumberOf(m.ID), func(r *multiread.Read) { r.OwnDurable(rs.n.time(), m.ID) })
-		})
-	}
-	return slots, len(seen) == 0
-}
-
-// Now implements multiread.Host.
-func (rs *multiReads) Now() object.HLC { return rs.n.Now() }
-
-// Alive implements multiread.Host.
-func (rs *multiReads) Alive(id object.NodeID) bool { return rs.n.Alive(id) }
-
-// Send implements multiread.Host.
-func (rs *multiReads) Send(to object.NodeID, m wire.Message) bool {
-	rs.n.send(to, m)
-	return true
-}
-
-// Hedge implements multiread.Host.
-func (rs *multiReads) Hedge(questions int) bool { return rs.n.Hedge(questions) }

@@ -36,6 +36,8 @@ type record struct {
 	shared   bool // its commands are consecutive commands of a pipeline
 	atomic   bool // request.Request.Atomic
 	spans    bool // its keys lie in several slots
+	unlocked bool // it has run as a snapshot
+	locks    bool // it is a part of a snapshot, and no snapshot itself
 	write    bool
 	levels   [2]quorum.Choice // read, write
 	invoked  Time

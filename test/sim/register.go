@@ -175,6 +175,24 @@ func (t transactor) commands(first int, reads bool) []command {
 	return commands
 }
 
+// overwriteOrDraw is commands, except that it often draws an MSET or an MGET if a group has several slots.
+func (t transactor) overwriteOrDraw(first int) (commands []command) {
+	p := t.w.plan
+	if !p.has(featureSpans) || p.groupOf(first).ledger || t.r.chance(0.7) {
+		return t.commands(first, t.r.chance(0.15))
+	}
+	v := oneOf(t.r, verbSet, verbGet)
+	for _, key := range p.groupOf(first).keys {
+		if (key == first || t.joins(first, key)) && groupWeights(&p.keys[key])[v] > 0 {
+			commands = append(commands, command{key: key, verb: v})
+		}
+	}
+	if len(commands) == 0 || len(t.w.doc.Members) == 1 {
+		return t.commands(first, false)
+	}
+	return commands
+}
+
 // onAll draws an operation on all keys that can join the first.
 func (t transactor) onAll(first int) []command {
 	commands := []command{t.draw(first, false)}
@@ -200,7 +218,7 @@ func (t transactor) next(c *client, n *node) bool {
 	}
 	key := oneOf(t.r, oneOf(t.r, g.groups...).keys...)
 	c.busy = true
-	t.send(n, c, t.commands(key, t.r.chance(0.15)))
+	t.send(n, c, t.overwriteOrDraw(key))
 	if t.r.chance(0.15) {
 		for range t.r.between(2, 4) {
 			t.guest(t.anyNode(), []command{t.draw(key, false)}, nil)

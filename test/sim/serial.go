@@ -82,12 +82,13 @@ type serial struct {
 }
 
 // allowOvertaking moves the beginning of plain reads back as far as overtaken permits. Such a read still comes after all operations on its own
-// slot that were answered before it began.
+// slot that were answered before it began. A snapshot could see both the later write and the state before the transaction, so it is left out.
 func (s *serial) allowOvertaking(all []*record) {
 	if !s.plan.has(featureSpans) {
 		return
 	}
 	s.follows = map[uint32][]*record{}
+	s.known = slices.DeleteFunc(s.known, func(read *record) bool { return read.unlocked && overtaken(s.plan, read, all) != read.invoked })
 	for i, read := range s.known {
 		early := *read
 		if early.invoked = overtaken(s.plan, read, all); early.invoked == read.invoked {

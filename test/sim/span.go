@@ -123,7 +123,7 @@ func (w *world) checkCalm(rec *record) {
 //	W writes A, and is answered: it comes after T
 //	R reads B without a lock, before T is committed: it comes before T, and so before W
 func overtaken(p *plan, read *record, all []*record) Time {
-	if read.write || read.spans || read.levels[0] == atLinear {
+	if read.write || read.spans && !read.unlocked || read.levels[0] == atLinear {
 		return read.invoked
 	}
 	for _, t := range all {
@@ -144,7 +144,7 @@ func overtaken(p *plan, read *record, all []*record) Time {
 			}
 			onlyReads := slices.ContainsFunc(t.commands, func(c command) bool { return !writes(p.keys[c.key].slot) }) ||
 				slices.ContainsFunc(t.batchKeys, func(key object.KeyRef) bool { return !writes(layout.Slot(key)) })
-			if writes(p.keys[read.commands[0].key].slot) && onlyReads {
+			if onlyReads && slices.ContainsFunc(read.commands, func(c command) bool { return writes(p.keys[c.key].slot) }) {
 				return t.invoked
 			}
 		}

@@ -103,6 +103,7 @@ const (
 	excusedEvents
 	judgedLate
 	hiccups
+	snapshots
 	effects
 )
 
@@ -111,7 +112,7 @@ var effectNames = [effects]string{
 	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun", "eras entered", "leads checked",
 	"shared stages over several slots",
 	"answers of the fast path",
-	"repeated events", "events lost with a majority of outboxes", "peers judged late", "hiccups",
+	"repeated events", "events lost with a majority of outboxes", "peers judged late", "hiccups", "snapshots",
 }
 
 type verbTotals struct {
@@ -144,9 +145,9 @@ type Totals struct {
 	recoveries [recovery.Decisions]uint64
 	contended  uint64 // checks of I62
 	homes      [homeEvents]uint64
-	slotSteps  [wire.SlotVote + 1]uint64 // that were done, by kind
-	audits     uint64                    // checks of I44
-	features   [featureCount]uint64      // runs that have each
+	slotSteps  [wire.SlotClock + 1]uint64 // that were done, by kind
+	audits     uint64                     // checks of I44
+	features   [featureCount]uint64       // runs that have each
 	effects    [effects]uint64
 	fed        [writeKinds]uint64 // checks of I80
 	once       uint64             // checks of I42 on writes that were evaluated more than once
@@ -256,6 +257,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	p.line("")
 	p.line("multi-steps   locked %d, compared %d, checked %d, proposed %d, voted %d, applied %d", t.slotSteps[wire.SlotLock], t.slotSteps[wire.SlotCompare],
 		t.slotSteps[wire.SlotCheck], t.slotSteps[wire.SlotPropose], t.slotSteps[wire.SlotVote], t.slotSteps[wire.SlotApply])
+	p.line("overwrites    locked %d, clocks asked %d", t.slotSteps[wire.SlotOverwrite], t.slotSteps[wire.SlotClock])
 	p.line("disks         batches %d, lost in crashes %d, refused %d; hint rows %d", t.Batches, t.BatchesLost, t.Refused, t.HintRows)
 	c := &t.Core
 	p.line("core          passed %d, differing %d, write-backs %d, repairs %d, conflicts %d, hints stored %d, replayed %d, dropped %d, refused %d, speculations %d, over budget %d",

@@ -5,12 +5,10 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
-	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/internal/codec"
 )
 
 // Host is the node that runs a Read. No method may call the Read.
@@ -35,7 +33,7 @@ type Options struct {
 	DC string
 	// Number is unique among the reads of this incarnation: see NumberOf. It also spreads the reads over the replicas.
 	Number uint64
-	// Keys must all differ, except for Evaluator.Each.
+	// Keys may repeat, but not within a Part that is evaluated.
 	Keys   []object.KeyRef
 	SlotOf func(object.KeyRef) object.Slot
 	// Elements is nil, or has an item of wire.SlotRead.Elements for each key.
@@ -54,6 +52,10 @@ type Options struct {
 	HasRoom func(bytes int) bool
 	// Sick reports whether a node is asked only if the level needs it; nil: none is.
 	Sick func(object.NodeID) bool
+	// Secret is that of object.Input.
+	Secret *object.Secret
+	// AtomicReplies says that each peer answers a guarded request with the rows of one instant.
+	AtomicReplies bool
 }
 
 const (
@@ -61,8 +63,8 @@ const (
 	windowKeys = 256
 	// patience is the default of Options.Patience, and the time between later ticks.
 	patience = 10 * timing.Millisecond
-	// roundBits is how many bits of a request's ID count the rounds of a read. Each window has two rounds at most.
-	roundBits = 16
+	// roundBits is how many bits of a request's ID count the rounds of a read. Each window has two rounds at most in each pass.
+	roundBits = 20
 )
 
 // NumberOf returns Options.Number of the read that a message's ID belongs to.
@@ -77,14 +79,18 @@ type Read struct {
 	opt     Options
 	chooser chooser
 	budget  object.Budget
-	sent    object.HLC // the clock before any row was read. All requests carry it
+	began   object.HLC // the clock before any row was read
+	sent    object.HLC // the clock at the start of the pass. All its requests carry it
 	rounds  uint64
+	asked   int // how many requests have gone to peers
+	recheck recheck
 
 	keys     []object.KeyRef // sorted by slot
 	places   []uint64        // for each of keys: its slot, and in the low half its index in Options.Keys
 	elements [][]byte        // for each of keys, or empty
 	slots    []slot
 	window   window
+	states   []keyState // by index in Options.Keys; nil until the first evaluation
 }
 
 type verdict uint8
@@ -104,6 +110,7 @@ type slot struct {
 	same     uint64 // the replicas that durably have the digest
 	digest   uint64
 	states   []byte
+	expires  int64 // the earliest expiry among its evaluated keys that had not passed, in ms; 0: none
 }
 
 // window is the slots that are being read.
@@ -124,6 +131,7 @@ type nodeRead struct {
 // Start begins a read. It may be Done at once.
 func Start(now timing.Time, host Host, o Options) *Read {
 	r := &Read{host: host, opt: o, sent: host.Now(), budget: object.Budget{HasRoom: o.HasRoom}}
+	r.began = r.sent
 	r.chooser = newChooser(host, &r.opt)
 	r.sortKeys()
 	r.advance(now)
@@ -170,7 +178,7 @@ func (r *Read) advance(now timing.Time) {
 		for to < len(r.slots) && r.slots[to].to-r.slots[from].from <= windowKeys {
 			to++
 		}
-		*w = window{from: from, to: to, open: to - from, began: now, tickAt: now + min(cmp.Or(r.opt.Patience, patience), r.opt.Timeout/4)}
+		*w = window{from: from, to: to, began: now, tickAt: now + min(cmp.Or(r.opt.Patience, patience), r.opt.Timeout/4)}
 		r.rounds++
 		r.readOwn()
 		r.askPeers(func(s *slot) uint64 { return s.first })
@@ -185,11 +193,17 @@ func (r *Read) readOwn() {
 	r.chooser.forget()
 	for i := w.from; i < w.to; i++ {
 		s := &r.slots[i]
-		s.first = r.chooser.fewest(s.number)
+		if s.verdict != open {
+			continue
+		}
+		w.open++
+		if !r.recheck.ownOnly {
+			s.first = r.chooser.fewest(s.number)
+		}
 		if s.first == 0 || s.to-s.from > windowKeys {
 			r.decide(s, left)
 		} else if s.first&r.chooser.bit(s.number, r.opt.Self) != 0 {
-			r.want(0, r.opt.Self, i, true)
+			r.want(0, r.opt.Self, i, s.states == nil)
 		}
 	}
 	if len(w.requests) == 0 {
@@ -221,6 +235,7 @@ func (r *Read) askPeers(replicas func(*slot) uint64) {
 		}
 	}
 	for _, q := range w.requests[round:] {
+		r.asked++
 		sent := r.host.Send(q.to, q.message)
 		if !sent {
 			r.compare(q, nil)
@@ -338,78 +353,4 @@ func (r *Read) Tick(now timing.Time) {
 // awaitsSick reports whether a node that has turned sick has yet to answer. Later reads avoid that node, so a hedge needs no budget.
 func (r *Read) awaitsSick() bool {
 	return r.opt.Sick != nil && slices.ContainsFunc(r.window.requests, func(q nodeRead) bool { return r.opt.Sick(q.to) })
-}
-
-// maxViewKeys limits the keys of one evaluation, since a decoded key takes several times the memory of its bytes.
-const maxViewKeys = 1024
-
-// Evaluator evaluates operations on the agreed slots of reads that are Done. It keeps only scratch memory. The zero value is ready.
-type Evaluator struct {
-	in       object.Input
-	view     object.View
-	mutation object.Mutation
-}
-
-// Eval evaluates an operation that reads Options.Keys, and no elements. It returns false if the operation must be split by slot.
-func (e *Evaluator) Eval(r *Read, op request.Op) bool {
-	if len(r.keys) > maxViewKeys || slices.ContainsFunc(r.slots, func(s slot) bool { return s.verdict != agreed }) {
-		return false
-	}
-	return e.eval(r, op, r.slots, func(key int32) int { return int(uint32(r.places[key])) })
-}
-
-// EvalSlot evaluates an operation that reads those of Options.Keys that are in one slot, in their order. It returns false if the slot
-// needs a full operation.
-func (e *Evaluator) EvalSlot(r *Read, op request.Op, number object.Slot) bool {
-	i, found := slices.BinarySearchFunc(r.slots, number, func(s slot, number object.Slot) int { return int(s.number) - int(number) })
-	if !found || r.slots[i].verdict != agreed {
-		return false
-	}
-	return e.eval(r, op, r.slots[i:i+1], func(key int32) int { return int(key - r.slots[i].from) })
-}
-
-// Each calls see for each key of the agreed slots, with its index in Options.Keys and a view of only that key.
-func (e *Evaluator) Each(r *Read, see func(key int, in *object.Input, v *object.View)) {
-	var one object.View
-	for i := range r.slots {
-		s := &r.slots[i]
-		ok := s.verdict == agreed && e.decode(r, r.slots[i:i+1], func(key int32) int { return int(key - s.from) })
-		for j := 0; ok && j < len(e.view.Keys); j++ {
-			one.Keys = e.view.Keys[j : j+1]
-			see(int(uint32(r.places[int(s.from)+j])), &e.in, &one)
-		}
-		clear(e.view.Keys)
-	}
-}
-
-// eval runs op on the keys of some slots.
-func (e *Evaluator) eval(r *Read, op request.Op, slots []slot, place func(key int32) int) bool {
-	ok := e.decode(r, slots, place)
-	defer clear(e.view.Keys)
-	if !ok {
-		return false
-	}
-	e.mutation.Reset()
-	op.Eval(&e.in, &e.view, &e.mutation)
-	return !e.mutation.WantsMore()
-}
-
-// decode puts the keys of some slots into their places in the view. It returns false if they need a full operation.
-func (e *Evaluator) decode(r *Read, slots []slot, place func(key int32) int) bool {
-	keys, now := int(slots[len(slots)-1].to-slots[0].from), r.host.Now()
-	e.view.Keys = slices.Grow(e.view.Keys[:0], keys)[:keys]
-	for i := range slots {
-		states := codec.NewReader(slots[i].states, object.ErrCorrupt)
-		for key := slots[i].from; key < slots[i].to; key++ {
-			k := &e.view.Keys[place(key)]
-			err := object.DecodeLent(k, nil, states.Take(int(states.Uint32())))
-			// The replicas know only the clock of the request. They could show the key again after a later expiry.
-			if err != nil || k.ExpiredBetween(r.sent, now) {
-				return false
-			}
-			k.Look(now)
-		}
-	}
-	e.in.Stamp = object.Stamp{HLC: now}
-	return true
 }

@@ -117,11 +117,11 @@ func (g *rig) left(t *testing.T, r *Read) (slots int) {
 	t.Helper()
 	var e Evaluator
 	for keys := range slices.Chunk(g.Keys, 2) {
-		if !e.EvalSlot(r, checkOp{t, keys}, g.SlotOf(keys[0])) {
+		if e.Eval(r, checkOp{t, keys}, Part{To: len(g.Keys), InSlot: true, Slot: g.SlotOf(keys[0])}) != Answered {
 			slots++
 		}
 	}
-	if whole := e.Eval(r, checkOp{t, g.Keys}); whole != (slots == 0 && len(g.Keys) <= maxViewKeys) {
+	if whole := e.Eval(r, checkOp{t, g.Keys}, Part{To: len(g.Keys)}) == Answered; whole != (slots == 0 && len(g.Keys) <= maxViewKeys) {
 		t.Errorf("Eval is %v with %d slots left", whole, slots)
 	}
 	return slots

@@ -3,7 +3,7 @@
 // The protocols are pure packages, which the simulator runs too. This package gives them their goroutines, mutexes and links:
 //
 //	file            subject                                                                     pure package
-//	reader.go       reads that need not be atomic, such as MGET                                 multiread
+//	reader.go       reads that take no locks, such as MGET                                      multiread
 //	coordinator.go  runs two-phase commits, and resolves those whose coordinator has failed     span, home
 //	courier.go      carries the steps of these transactions to the replicas                     span
 //

@@ -19,17 +19,37 @@ type Read struct {
 	replies chan multiReply
 }
 
-// Done reports whether Reader.Finish would return at once. REQUIRES: the read has begun.
+// Done reports whether Reader.Await would return at once. REQUIRES: the read has begun.
 func (m *Read) Done() bool { return m.read.Done() }
 
-// EvalSlot implements cluster.MultiRead.EvalSlot.
-func (m *Read) EvalSlot(part request.Op, slot object.Slot) bool {
+// Eval is that of multiread.Evaluator. A read that has not begun finds every part Unsteady. REQUIRES: the read has ended.
+func (m *Read) Eval(op request.Op, p multiread.Part) multiread.Result {
 	if m.read == nil {
-		return false
+		return multiread.Unsteady
 	}
 	e := m.of.evaluator()
 	defer m.of.evaluators.Put(e)
-	return e.EvalSlot(m.read, part, slot)
+	return e.Eval(m.read, op, p)
+}
+
+// Steady is that of multiread.Read.
+func (m *Read) Steady(p multiread.Part) bool { return m.read != nil && m.read.Steady(p) }
+
+// Recheck runs multiread.Read.Recheck to its end, and returns whether the read is Confirmed.
+func (m *Read) Recheck(ran bool) (confirmed bool) {
+	if m.read == nil {
+		return true
+	}
+	rs := m.of
+	for len(m.replies) > 0 { // late replies would take the room of new ones
+		<-m.replies
+	}
+	rs.mu.Lock()
+	rs.waiting[m.number] = m.replies
+	rs.mu.Unlock()
+	m.read.Recheck(rs.View.Time(), ran)
+	rs.Await(m)
+	return m.read.Confirmed()
 }
 
 type multiReply struct {
@@ -47,6 +67,7 @@ type Hedger interface {
 type Reader struct {
 	Replicas
 	hedger     Hedger
+	secret     *object.Secret
 	hasRoom    func(bytes int) bool
 	sick       func(object.NodeID) bool // View.Sick, bound once
 	evaluators sync.Pool                // of *multiread.Evaluator
@@ -62,17 +83,20 @@ type Reader struct {
 const avoidSlowFor = 1000 * timing.Millisecond
 
 // NewReader returns the reader of a node. hasRoom is cluster.Options.HasRoom.
-func NewReader(replicas Replicas, hedger Hedger, hasRoom func(bytes int) bool) *Reader {
-	return &Reader{Replicas: replicas, hedger: hedger, hasRoom: hasRoom, sick: replicas.View.Sick, waiting: make(map[uint64]chan multiReply)}
+func NewReader(replicas Replicas, hedger Hedger, secret object.Secret, hasRoom func(bytes int) bool) *Reader {
+	return &Reader{
+		Replicas: replicas, hedger: hedger, secret: &secret, hasRoom: hasRoom, sick: replicas.View.Sick, waiting: make(map[uint64]chan multiReply),
+	}
 }
 
 // Usable reports whether a read may begin.
 func (rs *Reader) Usable() bool { return !rs.View.Alone() && !rs.View.Sick(rs.View.ID) }
 
-// Begin starts a read, and adds the node's part of the options. Either Finish or Each must follow.
+// Begin starts a read, and adds the node's part of the options. Either Await or Each must follow.
 func (rs *Reader) Begin(m *Read, now timing.Time, o multiread.Options) {
 	o.Self, o.Inc, o.Ring, o.DC, o.Timeout = rs.View.ID, rs.View.Inc, rs.View.Ring(), rs.View.DC, rs.View.Timeout
 	o.HasRoom, o.Sick = rs.hasRoom, rs.sick
+	o.Secret, o.AtomicReplies = rs.secret, rs.View.UpgradeFinished()
 	// There is room for two rounds, and for the late replies of the previous window. A further reply counts as lost.
 	m.of, m.replies = rs, make(chan multiReply, 4*min(len(o.Ring.Members()), len(o.Keys)*o.Ring.Replicas()))
 	rs.mu.Lock()
@@ -86,23 +110,16 @@ func (rs *Reader) Begin(m *Read, now timing.Time, o multiread.Options) {
 	m.read = multiread.Start(now, rs, o)
 }
 
-// Finish waits for the end of a read. If the replicas agree in all slots, it evaluates op and returns true.
-func (rs *Reader) Finish(m *Read, op request.Op) (whole bool) {
-	rs.await(m)
-	e := rs.evaluator()
-	defer rs.evaluators.Put(e)
-	return e.Eval(m.read, op)
-}
-
 // Each waits for the end of a read, and calls see for each key on which the replicas agree.
 func (rs *Reader) Each(m *Read, see func(key int, in *object.Input, v *object.View)) {
-	rs.await(m)
+	rs.Await(m)
 	e := rs.evaluator()
 	defer rs.evaluators.Put(e)
 	e.Each(m.read, see)
 }
 
-func (rs *Reader) await(m *Read) {
+// Await waits for the end of a read.
+func (rs *Reader) Await(m *Read) {
 	for !m.read.Done() {
 		var due <-chan time.Time
 		if len(m.replies) == 0 { // a reply that has waited for this goroutine is not late

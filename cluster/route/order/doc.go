@@ -4,6 +4,7 @@
 //
 //   - Overlaps says which commands may be under way together. Other clients can see their effects in any order.
 //   - Next says which consecutive writes share a transaction, and which reads between them. Other clients see all these writes at once.
+//     It also says which consecutive reads share a snapshot.
 //
 // The package is pure. Package executor follows its decisions, and also keeps the order within each slot in every Mode.
 // docs/design/node.md#pipelines has the reasons for the rules.

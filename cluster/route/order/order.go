@@ -2,15 +2,15 @@ package order
 
 import "github.com/rondokv/rondo/datatype/object"
 
-// Mode is a value of the setting pipeline-order. The zero Mode acts as Normal.
+// Mode is a value of the setting pipeline-order. The zero Mode acts as Strict.
 type Mode string
 
 // The modes.
 const (
+	// Strict lets nothing overlap that could share a transaction over several slots. Weaker steps overlap as with Normal.
+	Strict Mode = "strict"
 	// Normal lets consecutive reads overlap, and consecutive uses of the same plain overwrite. Nothing overlaps at LINEAR.
 	Normal Mode = "normal"
-	// Strict lets nothing overlap.
-	Strict Mode = "strict"
 	// Off lets all commands overlap whose slots are known, and that need no two-phase commit.
 	Off Mode = "off"
 )
@@ -36,13 +36,13 @@ type Step struct {
 	Overwrite string
 	Reach     Reach
 	Slot      object.Slot
+	// MaySpan says that two-phase commit needs no more replicas than the step's level does.
+	MaySpan bool
 
 	// Only Next uses the fields below.
 
-	// Class is equal for consecutive steps that can share a transaction. 0 means that the step runs by itself.
+	// Class is equal for consecutive steps that can share a transaction or a snapshot. 0 means that the step runs by itself.
 	Class int
-	// MaySpan says that two-phase commit needs no more replicas than the step's level does.
-	MaySpan bool
 	// Commands and Bytes are the size of the step.
 	Commands, Bytes int
 	// Key is a hash of the step's only key. 0 means that the step joins no mixed stage.
@@ -56,7 +56,9 @@ func Overlaps(m Mode, earlier, next *Step) bool {
 		return false
 	case m == Off:
 		return true
-	case m == Strict || earlier.Linear || next.Linear:
+	case earlier.Linear || next.Linear:
+		return false
+	case m != Normal && (earlier.MaySpan || next.MaySpan):
 		return false
 	case earlier.Write || next.Write:
 		return next.Overwrite != "" && next.Overwrite == earlier.Overwrite
@@ -68,6 +70,8 @@ func Overlaps(m Mode, earlier, next *Step) bool {
 type Stage struct {
 	Len    int
 	Shared bool
+	// Snapshot qualifies Shared: the stage has only reads, which lock no key unless it keeps changing.
+	Snapshot bool
 	// Mixed qualifies Shared: the stage has reads. The slot of its last step must store the decision, and its Unlocked reads must be validated.
 	Mixed bool
 }
@@ -92,12 +96,32 @@ func Next(m Mode, steps []Step) Stage {
 		writes++
 	}
 	if writes == 0 {
-		return Stage{Len: 1}
+		return ofReads(m, steps)
 	}
 	if n := mixedLen(m, steps); n > 0 {
 		return Stage{Len: n, Shared: true, Mixed: true}
 	}
 	return ofWrites(m, steps[:writes])
+}
+
+// Gathers reports whether a read gains from waiting for the next reads, with which it could not overlap.
+func Gathers(m Mode, read *Step) bool {
+	return read.Class != 0 && read.MaySpan && !Overlaps(m, read, read)
+}
+
+// ofReads returns the first stage of steps that begin with a read.
+func ofReads(m Mode, steps []Step) Stage {
+	n, fit := 0, max(fitting(steps), 1)
+	for n < fit && !steps[n].Write && Gathers(m, &steps[n]) {
+		n++
+	}
+	switch first := &steps[0]; {
+	case n == 0, n == 1 && first.Reach == OneSlot:
+	case first.Linear && n <= spanCost: // at LINEAR, a snapshot is a two-phase commit
+	default:
+		return Stage{Len: n, Shared: true, Snapshot: true}
+	}
+	return Stage{Len: 1}
 }
 
 // ofWrites returns the first stage of some writes.

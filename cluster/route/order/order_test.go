@@ -20,6 +20,8 @@ func parse(text string) (steps []Step) {
 				s.Overwrite = part
 			case "mset":
 				s.Overwrite, s.Reach = part, BySlot
+			case "mget":
+				s.Write, s.Reach = false, Spanning
 			case "script":
 				s.Reach = Unknown
 			case "rename":
@@ -49,6 +51,8 @@ func TestOverlaps(t *testing.T) {
 		"set set":               {true, true},
 		"mset mset":             {true, true},
 		"set/one set":           {true, true},
+		"get/one get/one":       {true, true},
+		"set/one set/one":       {true, true},
 		"set get":               {false, true},
 		"get set":               {false, true},
 		"get incr":              {false, true},
@@ -64,7 +68,8 @@ func TestOverlaps(t *testing.T) {
 		"set rename":            {false, false},
 	} {
 		s := parse(pair)
-		for mode, want := range map[Mode]bool{"": want.normal, Normal: want.normal, Off: want.off, Strict: false} {
+		weak := pair == "get/one get/one" || pair == "set/one set/one"
+		for mode, want := range map[Mode]bool{"": weak, Normal: want.normal, Off: want.off, Strict: weak} {
 			if got := Overlaps(mode, &s[0], &s[1]); got != want {
 				t.Errorf("%s in mode %q: %v", pair, mode, got)
 			}
@@ -76,7 +81,7 @@ func TestStages(t *testing.T) {
 	times := strings.Repeat
 	for _, c := range []struct {
 		mode        Mode
-		steps, want string // the lengths of the stages; a shared transaction is in brackets, and a mixed stage in angle brackets
+		steps, want string // the lengths of the stages; a shared transaction is in brackets, a mixed stage in <>, and a snapshot in ()
 	}{
 		{Normal, "incr", "1"},
 		{Normal, "rename", "1"},
@@ -113,7 +118,16 @@ func TestStages(t *testing.T) {
 		{Normal, times("set/k get/k/tag ", 3) + "set/k/tag incr/k/tag", "<8>"},
 		{Normal, times("set/k/tag get/k ", 4), "1 1 1 1 1 1 1 1"},
 		{Normal, times("incr/k ", 4) + "get/k incr/k", "[4] 1 1"},
-		{Strict, times("set/k get/k get/k ", 4), "<10> 1 1"},
+		{Normal, "get get mget mget get", "1 1 (2) 1"},
+		{Strict, times("set/k get/k get/k ", 4), "<10> (2)"},
+		{Strict, "get", "1"},
+		{Strict, "mget", "(1)"},
+		{Strict, "get mget get set get get/alone", "(3) 1 1 1"},
+		{Strict, times("get ", 200), "(128) (72)"},
+		{Strict, "get/one get/one get get", "1 1 (2)"},
+		{Strict, times("get/linear ", 3), "1 1 1"},
+		{Strict, times("get/linear ", 4), "(4)"},
+		{Strict, times("set/one ", 16), "16"},
 		{Strict, "set set", "1 1"},
 		{Strict, times("set ", 16), "[16]"},
 		{Off, times("hset lpush incr/linear ", 4), "12"},
@@ -124,6 +138,8 @@ func TestStages(t *testing.T) {
 			stage, format := Next(c.mode, steps), "%d"
 			if stage.Mixed {
 				format = "<%d>"
+			} else if stage.Snapshot {
+				format = "(%d)"
 			} else if stage.Shared {
 				format = "[%d]"
 			}

@@ -3,6 +3,8 @@ package corecmd
 import (
 	"cmp"
 	"math"
+	"slices"
+	"strconv"
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -68,11 +70,11 @@ func TakenBy(c *command.Invocation, op command.Op) command.Awaited {
 	return streamcmd.TakenBy(c)
 }
 
-// FromOne returns the arguments of a waiting command that takes from one of its keys only.
-func FromOne(args [][]byte, key []byte) [][]byte {
+// FromSome returns the arguments of a waiting command that takes from some of its keys only.
+func FromSome(args, keys [][]byte) [][]byte {
 	if command.IsWord(args[0], "blmpop") || command.IsWord(args[0], "bzmpop") {
 		n, _ := resp.ParseInt(args[2]) // the parser has refused a wrong one
-		return append([][]byte{args[0], args[1], []byte("1"), key}, args[3+n:]...)
+		return slices.Concat(args[:2], [][]byte{strconv.AppendInt(nil, int64(len(keys)), 10)}, keys, args[3+n:])
 	}
-	return [][]byte{args[0], key, args[len(args)-1]}
+	return slices.Concat(args[:1], keys, args[len(args)-1:])
 }

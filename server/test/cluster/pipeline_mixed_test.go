@@ -13,29 +13,51 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/operation/multiread"
 	"github.com/rondokv/rondo/cluster/operation/span"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/test/servertest"
 	"github.com/rondokv/rondo/test/testseed"
 )
 
-// slowSurveyor surveys one key at a time, the last key first. It calls a hook after each key.
+// slowSurveyor reads the keys of a snapshot one at a time, the last key first. It calls a hook after each key.
 type slowSurveyor struct {
 	*cluster.Node
 	hook *atomic.Pointer[func()]
 }
 
-func (n slowSurveyor) Survey(s cluster.Survey, see func(int, *object.Input, *object.View)) {
-	for i, key := range slices.Backward(s.Keys) {
-		one := s
-		one.Keys = []object.KeyRef{key}
-		if s.Elements != nil {
-			one.Elements = s.Elements[i : i+1]
-		}
-		n.Node.Survey(one, func(_ int, in *object.Input, v *object.View) { see(i, in, v) })
+// slowSnapshot has a snapshot for each key. Each part must have one key.
+type slowSnapshot struct {
+	keys []cluster.Snapshot
+	hook *atomic.Pointer[func()]
+}
+
+func (n slowSurveyor) Snapshot(keys []object.KeyRef, slotOf func(object.KeyRef) object.Slot, level quorum.Level) cluster.Snapshot {
+	s := slowSnapshot{make([]cluster.Snapshot, len(keys)), n.hook}
+	for i := range slices.Backward(keys) {
+		s.keys[i] = n.Node.Snapshot(keys[i:i+1], slotOf, level)
 		(*n.hook.Load())()
 	}
+	return s
+}
+
+func (s slowSnapshot) Eval(op request.Op, p multiread.Part) multiread.Result {
+	return s.keys[p.From].Eval(op, multiread.Part{To: 1})
+}
+
+func (s slowSnapshot) Steady(p multiread.Part) bool {
+	return s.keys[p.From].Steady(multiread.Part{To: 1})
+}
+
+func (s slowSnapshot) Recheck(bool) (confirmed bool) {
+	confirmed = true
+	for _, key := range slices.Backward(s.keys) {
+		confirmed = key.Recheck(true) && confirmed
+		(*s.hook.Load())()
+	}
+	return confirmed
 }
 
 // Another client runs after each key that a mixed stage reads or validates. Both clients must get replies that one order of all commands explains.
@@ -154,8 +176,8 @@ func TestWhichPipelinesMix(t *testing.T) {
 			{"CONSISTENCY READ ONE", 0},
 			{"CONSISTENCY WRITE ALL", 0},
 			{"CLIENT TRACKING ON", 0},
-			{"RPUSH #x v", 0},
-			{"SET #x " + strings.Repeat("v", 20<<10), 0},
+			{"RPUSH #x v", 1},
+			{"SET #x " + strings.Repeat("v", 20<<10), 1},
 		} {
 			client, names := w.Dial(0), strings.NewReplacer("#", fmt.Sprint(i))
 			client.Pipelined(names.Replace(c.setup))
