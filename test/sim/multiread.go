@@ -233,8 +233,8 @@ func (s *snapshot) readFully(indexes []int) error {
 		commands[at] = whole.commands[i]
 	}
 	w.guests++
-	rec := w.invoke(w.plan.clients+w.guests, n, commands, whole.levels, len(commands) > 1, whole.timeout)
-	rec.locks, rec.transacts = true, whole.transacts
+	rec := w.invoke(w.plan.clients+w.guests, n, commands, whole.levels, len(commands) > 1 && !whole.shared, whole.timeout)
+	rec.locks, rec.shared, rec.transacts = true, len(commands) > 1 && whole.shared, whole.transacts
 	w.begin(n, rec, &client{w: w, guest: true, told: func(*record) {
 		if !s.ended && n.up {
 			s.task.wake(0)
