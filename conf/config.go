@@ -212,7 +212,7 @@ type Config struct {
 
 	SyncTransactions  bool // a power cut cannot split a transaction
 	PlainTransactions bool // MULTI and scripts below LINEAR run without the register
-	MultiBySlot       bool // MULTI below LINEAR runs slot by slot
+	MultiBySlot       bool // MULTI and commands such as MSET run slot by slot below LINEAR
 	PipelineOrder     PipelineOrder
 
 	// The limits of a transaction over several slots.

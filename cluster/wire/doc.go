@@ -142,8 +142,8 @@
 //	            | with elements: bytes for each key
 //	MultiReadReply  status u8 | n slots, each digest u64 and states bytes
 //	MultiStep   flags u8 (1 last) | home slot u16 ? | attempt stamp | patience, lasts, delay: each ms u32 | n steps | n drops, each stamp and slot u16
-//	  step      kind u8 (1 lock, 2 compare) | slot u16 | n keys, as in a Step | for kind 2: a digest u64 of each key
-//	  step      kind u8 (3 apply, 4 check, 5 propose, 6 vote) | slot u16 | peer u64 | has entry u8 | entry ?
+//	  step      kind u8 (1 lock, 2 compare, 7 overwrite) | slot u16 | n keys, as in a Step | for kind 2: a digest u64 of each key
+//	  step      kind u8 (3 apply, 4 check, 5 propose, 6 vote, 8 clock) | slot u16 | peer u64 | has entry u8 | entry ?
 //	            | for kinds 4 and 5: token u64, and a note of each key as in a Step | for kind 6: carried
 //	  carried   hlc u64 | version | n kept stamps | n entries
 //	MultiStepReply  status u8 | n results

@@ -32,7 +32,7 @@ type Split uint8
 
 // The ways to split.
 const (
-	SplitNone  Split = iota // not at all: the keys must be of one slot
+	SplitNone  Split = iota // not at all: keys of several slots need two-phase commit
 	SplitArray              // MGET: a reply an argument, gathered in order
 	SplitSum                // DEL: the sum of the replies
 	SplitPairs              // MSET: every second argument is a key, and the reply is OK

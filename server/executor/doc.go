@@ -16,7 +16,7 @@
 // then starts them in the stages that package order chooses.
 //
 // decide finds the levels and calls route.Choose. The route then travels to the node in the call. If the route is BySlot, each part gets
-// a decision of its own.
+// a decision of its own. If the route of MGET or one of its variants is TwoPhase, the sequencer usually runs it as a snapshot instead.
 //
 // In a cluster, dispatch waits at the node's admission.Gate before the first step of a command, unless the step joins steps that are under way.
 //

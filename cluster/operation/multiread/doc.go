@@ -5,5 +5,6 @@
 //
 // A slot is agreed if enough replicas have the same durable rows, and none of them reports an open or missed entry. That is the case in
 // which a read of package dynamo answers without a write-back. The caller runs such a read for each other slot. So a Read never fails,
-// merges or repairs. Recheck turns the read into a snapshot. See docs/design/replication.md#multi-reads.
+// merges or repairs. Recheck turns the read into a snapshot. See docs/design/replication.md#multi-reads and
+// docs/design/transactions.md#snapshots.
 package multiread

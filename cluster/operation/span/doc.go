@@ -10,7 +10,8 @@
 //	  | Finish --------------------->|   the prepared entries are applied; the client usually does not wait for that
 //	  | Release, Forget ------------>|   nobody waits for these
 //
-// If the Host is a Courier, each phase usually takes one pass over the slots of each node: see multistep.go.
+// If the Host is a Courier, each phase usually takes one pass over the slots of each node: see multistep.go. A transaction that only replaces its
+// keys needs only the clocks of a majority for its Lock: see overwrite.go.
 //
 // Invariant: Prepare, Check and Commit succeed only if the slot's keys have been locked without a gap. So all keys were locked at once at
 // the end of the last Lock, and that instant is the transaction's place in the serial order.
