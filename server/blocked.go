@@ -218,11 +218,11 @@ func (b *blockingPop) retry(due []int) bool {
 // popFirstOf pops from the first of some keys that has an element, and reports whether the step has its reply.
 func (b *blockingPop) popFirstOf(keys []int) bool {
 	for _, i := range b.existing(keys) {
-		args := b.args
-		if len(b.awaited.Keys) > 1 {
-			args = corecmd.FromSome(args, b.namesUpTo(keys, i))
+		names := b.namesUpTo(keys, i)
+		b.popFrom(names)
+		if b.waiter != nil && wrongType(&b.t.Step) && len(names) > 1 { // the key of another type may be an earlier key
+			b.popFrom(names[len(names)-1:])
 		}
-		b.run(b.e, args)
 		// A key of another type is refused by the first try only: while the command waits, it may become the right type.
 		if b.waiter != nil && wrongType(&b.t.Step) {
 			if b.awaited.Moves && b.refusedByTarget() {
@@ -234,6 +234,15 @@ func (b *blockingPop) popFirstOf(keys []int) bool {
 		b.empty(i)
 	}
 	return false
+}
+
+// popFrom runs the command on some of its keys.
+func (b *blockingPop) popFrom(names [][]byte) {
+	args := b.args
+	if len(b.awaited.Keys) > 1 {
+		args = corecmd.FromSome(args, names)
+	}
+	b.run(b.e, args)
 }
 
 // namesUpTo returns the names of the keys that a pop from one of some keys needs. An earlier key may have got an element since it was read.
