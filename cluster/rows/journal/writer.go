@@ -22,9 +22,9 @@ type Version struct {
 // Writer makes the entries of one partition. It has no state, and needs no lock.
 type Writer struct {
 	Keys
-	Hasher Hasher
 	// Window is the logarithm of the ms between two purge watermarks.
 	Window uint8
+	Hasher Hasher
 	// Lifetime is not 0 for the name of a cache key. It may be nil.
 	Lifetime func(name []byte) int64
 }
