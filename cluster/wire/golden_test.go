@@ -68,6 +68,9 @@ func samples() []sample {
 			{Kind: SlotLock, Slot: 5, Keys: []AskedKey{{Ref: object.KeyRef{DB: 1, Name: name}, Refs: []byte{2}}}},
 			{Kind: SlotCompare, Slot: 9, Keys: []AskedKey{{Ref: object.KeyRef{Name: name}, Refs: []byte{2}}}, Digests: []uint64{7}}, {Kind: SlotApply, Slot: 11},
 		}, Drops: []SlotDrop{{Attempt: sampleStamp(0), Slot: 3}}}},
+		{"multi-step of an overwrite", &MultiStep{Header: sampleHead, Attempt: sampleStamp(1), Patience: 800, Lasts: 9000, Steps: []SlotStep{
+			{Kind: SlotOverwrite, Slot: 5, Keys: []AskedKey{{Ref: object.KeyRef{DB: 1, Name: name}}}}, {Kind: SlotClock, Slot: 9},
+		}}},
 		{"multi-step with votes", &MultiStep{Header: sampleHead, Attempt: sampleStamp(0), Delay: 4, Last: true, Steps: sampleVoteSteps()}},
 		{"multi-step reply with a vote", &MultiStepReply{Header: reply, Results: []SlotResult{{Done: true, Crowded: true, Carried: sampleVoteSteps()[2].Carried}}}},
 		{"multi-step reply", &MultiStepReply{Header: reply, Results: []SlotResult{

@@ -23,6 +23,7 @@ type rig struct {
 	expiry       int64
 	down, silent []object.NodeID
 	digests      map[object.Slot]uint64 // that peers report; the default is 1
+	own          map[object.Slot]uint64 // the same for this node
 	notDurable   bool
 	noBudget     bool
 	sent         []local.Envelope
@@ -39,6 +40,7 @@ func newRig(t *testing.T, nodes, keys int) *rig {
 		t.Fatal(err)
 	}
 	g := &rig{clock: object.HLCOf(1000), Options: Options{Self: 1, Ring: r, Number: 1, Level: quorum.Quorum, Timeout: 800 * timing.Millisecond}}
+	g.digests, g.own = map[object.Slot]uint64{}, map[object.Slot]uint64{}
 	g.SlotOf = func(k object.KeyRef) object.Slot {
 		n, _ := strconv.Atoi(string(k.Name))
 		return object.Slot(n / 2 * 6007 % object.SlotCount)
@@ -66,6 +68,9 @@ func (g *rig) answer(id object.NodeID, m *wire.MultiRead) (replies []wire.SlotRe
 	for _, s := range m.Slots {
 		reply := wire.SlotReply{Digest: 1}
 		if digest, ok := g.digests[s.Slot]; ok && id != 1 || !slices.Contains(g.Ring.Lookup(ring.Slot(s.Slot)), ring.NodeID(id)) {
+			reply.Digest = digest
+		}
+		if digest, ok := g.own[s.Slot]; ok && id == 1 {
 			reply.Digest = digest
 		}
 		for i := 0; s.States && i < len(s.Keys); i++ {

@@ -60,12 +60,13 @@ func (c *scriptedCourier) Await(call *MultiCall) {
 		return
 	}
 	for _, s := range call.Message.Steps {
-		name := fmt.Sprint([]string{"", "lock", "compare", "apply", "check", "propose", "vote"}[s.Kind], " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
+		kind := []string{"", "lock", "compare", "apply", "check", "propose", "vote", "overwrite", "clock"}[s.Kind]
+		name := fmt.Sprint(kind, " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
 		r := wire.SlotResult{Done: name != c.declined, Crowded: !c.carries, Lender: object.Stamp{Node: call.To}, Carried: new(wire.Carried)}
-		if s.Kind == wire.SlotLock && !c.carries {
+		if s.Kind.Locks() && !c.carries {
 			r.Lender.Node = 0 // so the first slot is the home slot
 		}
-		if s.Kind == wire.SlotLock && r.Done {
+		if s.Kind.Locks() && r.Done {
 			c.locked, r.Token, r.Digests = append(c.locked, s.Slot), tokenOf(s.Slot), make([]uint64, len(s.Keys))
 			for _, k := range s.Keys {
 				r.Keys = append(r.Keys, c.lend(string(k.Ref.Name)))

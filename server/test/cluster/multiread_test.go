@@ -9,6 +9,7 @@ import (
 
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/test/servertest"
 	"github.com/rondokv/rondo/test/testseed"
 )
@@ -51,10 +52,15 @@ func wantCost(w *servertest.Cluster, t *testing.T, operations, messages int, do 
 	}
 }
 
-func TestMGetAsksEachNodeOnce(t *testing.T) {
+// A snapshot needs a second pass if it has asked more than one peer. MGET slot by slot asks each node once.
+func TestMGetAsksEachNodeOnceInAPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for nodes, messages := range map[int]int{3: 2, 5: 6} {
-			w := servertest.NewCluster(t, nodes, 3)
+		for _, shape := range []struct {
+			nodes, messages int
+			bySlot          bool
+		}{{3, 2, false}, {5, 12, false}, {3, 2, true}, {5, 6, true}} {
+			messages := shape.messages
+			w := servertest.NewCluster(t, shape.nodes, 3, func(o *server.Options) { o.Settings.MultiBySlot = shape.bySlot })
 			c := w.Servers[0].DialForward()
 			all, values := storeKeys(c, testseed.Size(5000, 600))
 			mget := func() { c.Want(fmt.Sprintf("%q", all[:50]), withKeys("MGET", all[:50])...) }
@@ -79,7 +85,12 @@ func TestCostOfWritesOfManySlots(t *testing.T) {
 			peerwire.KindForward, peerwire.KindForwardReply, peerwire.KindRead, peerwire.KindReadReply,
 			peerwire.KindWrite, peerwire.KindWriteReply, peerwire.KindAccept, peerwire.KindAccepted,
 		}
+		mset := func() { c.Want("OK", withKeys("MSET", keys)...) }
+		wantCost(w, t, 0, 0, mset, kinds...)                                             // it needs only multi-steps
+		wantCost(w, t, 5*len(keys), 15*len(keys), func() { storeKeys(c, 50) }, kinds...) // a two-phase commit at ALL cannot use them
+		w.Servers[0].Configure(func(s *server.Settings) { s.MultiBySlot = true })
 		wantCost(w, t, 100, 6*len(keys), func() { storeKeys(c, 50) }, kinds...)
+		w.Servers[0].Configure(func(s *server.Settings) { s.MultiBySlot = false })
 		var sets [][]string
 		for _, k := range keys[:10] {
 			sets = append(sets, []string{"SET", k, "v"})

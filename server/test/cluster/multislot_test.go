@@ -182,6 +182,7 @@ func TestWhatRunsBySlot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const multi, read = "MULTI|SET a 1|SET b 1|EXEC", "XREAD STREAMS x y 0 0"
+		const writes, reads = "MSET a 1 b 1|DEL a b|UNLINK a b", "MGET a b|EXISTS a b|TOUCH a b"
 		r := servertest.NewCluster(t, 3, 3, linearRules).Servers[0]
 		for _, c := range []struct {
 			level, lines             string
@@ -205,10 +206,20 @@ func TestWhatRunsBySlot(t *testing.T) {
 			{level: "QUORUM", lines: "MULTI|SET a 1|INCR a|EXEC"},
 			{level: "QUORUM", lines: read, spans: 1},
 			{level: "QUORUM", lines: read, bySetting: true},
-			{level: "ALL", lines: "MSET a 1 b 1|MGET a b|EXISTS a b|TOUCH a b|DEL a b|UNLINK a b"},
-			{level: "LINEAR", lines: "MSET a 1 b 1|MGET a b|EXISTS a b|TOUCH a b|DEL a b|UNLINK a b", spans: 6},
+			{level: "QUORUM", lines: writes, spans: 3},
+			{level: "QUORUM", lines: writes, bySetting: true},
+			{level: "QUORUM", lines: writes, plain: true},
+			{level: "QUORUM/SLOPPY", lines: writes},
+			{level: "ONE", lines: writes},
+			{level: "ALL", lines: writes + "|" + reads, spans: 3}, // the reads are snapshots
+			{level: "ALL", lines: writes + "|" + reads, bySetting: true},
+			{level: "LINEAR", lines: writes + "|" + reads, spans: 6},
+			{level: "LINEAR", lines: writes + "|" + reads, bySetting: true, spans: 6},
 			{lines: "MSET a 1 linear:b 1", spans: 1},
-			{level: "QUORUM", lines: "RPUSH l 1|BLPOP none l 0"},
+			{level: "QUORUM", lines: "RPUSH l 1|BLPOP none l 0", spans: 1},
+			{level: "QUORUM", lines: "RPUSH l 1|BLPOP l none 0"},
+			{level: "QUORUM", lines: "RPUSH l 1|BLPOP none l 0", bySetting: true},
+			{level: "ONE", lines: "RPUSH l 1|BLPOP none l 0"},
 			{level: "LINEAR", lines: "RPUSH l 1|BLPOP none l 0", spans: 1},
 			{level: "QUORUM", lines: "BLMOVE none l LEFT LEFT 0.01"},
 		} {

@@ -44,21 +44,26 @@ const (
 // While the first write of a pipeline is stuck, no other client sees a later write.
 func TestPipelineDoesNotOvertake(t *testing.T) {
 	for commands, seen := range map[string]string{
-		"HSET record f v; LPUSH next job":                        ":0",
-		"INCR record; SET next 1":                                ":0",
-		"SET record v; SET next 1 NX":                            ":0",
-		"MSET record v other v; SADD next 1":                     ":0",
-		"HSET record f v; EXPIRE record 9; HSET next f v":        ":0",
-		"SET record v; EVAL " + incrDeclared + " 1 next":         ":0",
-		"EVAL " + incrDeclared + " 1 record; SET next 1":         ":0",
-		"SET record v; MULTI; SET next 1; EXEC":                  ":0",
-		"INCR record; INCR a; INCR b; INCR next":                 ":0",
-		"AT ALL GET record; SET next 1":                          ":0",
-		"AT LINEAR SET record v; SET next 1":                     ":0",
-		"CONSISTENCY ORDER strict; SET record v; SET next 1":     ":0",
-		"SET record v; SET next 1":                               ":1",
-		"CONSISTENCY ORDER off; HSET record f v; LPUSH next job": ":1",
-		"CONSISTENCY ORDER off; RESET; INCR record; INCR next":   ":0",
+		"HSET record f v; LPUSH next job":                              ":0",
+		"INCR record; SET next 1":                                      ":0",
+		"SET record v; SET next 1 NX":                                  ":0",
+		"MSET record v other v; SADD next 1":                           ":0",
+		"HSET record f v; EXPIRE record 9; HSET next f v":              ":0",
+		"SET record v; EVAL " + incrDeclared + " 1 next":               ":0",
+		"EVAL " + incrDeclared + " 1 record; SET next 1":               ":0",
+		"SET record v; MULTI; SET next 1; EXEC":                        ":0",
+		"INCR record; INCR a; INCR b; INCR next":                       ":0",
+		"AT ALL GET record; SET next 1":                                ":0",
+		"AT LINEAR SET record v; SET next 1":                           ":0",
+		"CONSISTENCY ORDER strict; SET record v; SET next 1":           ":0",
+		"SET record v; SET next 1":                                     ":0",
+		"CONSISTENCY ORDER normal; SET record v; SET next 1":           ":1",
+		"CONSISTENCY ORDER normal; SET record v; SET next 1 NX":        ":0",
+		"CONSISTENCY ORDER normal; INCR record; SET next 1":            ":0",
+		"CONSISTENCY ORDER normal; AT ALL GET record; SET next 1":      ":0",
+		"CONSISTENCY ORDER normal; AT LINEAR SET record v; SET next 1": ":0",
+		"CONSISTENCY ORDER off; HSET record f v; LPUSH next job":       ":1",
+		"CONSISTENCY ORDER off; RESET; INCR record; INCR next":         ":0",
 	} {
 		t.Run(commands, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -91,14 +96,17 @@ func TestPipelineStages(t *testing.T) {
 			stages = append(stages, len(calls))
 		}))
 		for commands, want := range map[string]string{ // how many operations are under way together
-			"GET a; GET b; SET c 1; SET d 1; SET e 1; GET f":                   "[2 3 1]",
-			"INCR a; INCR b; RPUSH l 1; XADD s * f v; HSET h f v; EXPIRE h 99": "[1]",
-			"INCR {t}a; INCR {t}b":                                                 "[1]",
-			"CONSISTENCY ONE; INCR {t}a; INCR {t}b":                                "[1]",
-			"INCR a; INCR b; AT ALL INCR c; INCR d":                                "[1 1 1 1]",
-			"CONSISTENCY LINEAR; GET a; GET b; SET a 1; SET b 1; SET c 1; SET d 1": "[1 1 1]",
-			"CONSISTENCY ORDER off; INCR a; GET b; RPUSH l 1; GET a":               "[3 1]",
-			strings.Repeat("EVAL "+incrComputed+" 1 {t} a; ", 9) + "PING":          "[1]",
+			"CONSISTENCY ORDER normal; GET a; GET b; SET c 1; SET d 1; SET e 1; GET f": "[2 3 1]",
+			"CONSISTENCY ONE; SET c 1; SET d 1; SET e 1; SET g 1":                      "[4]",
+			"GET u; GET v; SET c 1; SET d 1; SET e 1; GET f":                           "[1 1 1 1]", // a snapshot needs no operation
+			"SET c 1; SET d 1; SET e 1; SET g 1":                                       "[1]",
+			"INCR a; INCR b; RPUSH l 1; XADD s * f v; HSET h f v; EXPIRE h 99":         "[1]",
+			"INCR {t}a; INCR {t}b":                                                     "[1]",
+			"CONSISTENCY ONE; INCR {t}a; INCR {t}b":                                    "[1]",
+			"INCR a; INCR b; AT ALL INCR c; INCR d":                                    "[1 1 1 1]",
+			"CONSISTENCY LINEAR; GET a; GET b; SET a 1; SET b 1; SET c 1; SET d 1":     "[1 1 1]",
+			"CONSISTENCY ORDER off; INCR a; GET b; RPUSH l 1; GET a":                   "[3 1]",
+			strings.Repeat("EVAL "+incrComputed+" 1 {t} a; ", 9) + "PING":              "[1]",
 		} {
 			for _, port := range []string{w.Servers[0].ForwardAddr, w.Servers[0].ClusterAddr} {
 				replies := w.Servers[0].Dial(port).Pipelined(commands)
@@ -205,6 +213,8 @@ func TestPipelineStopsAfterTimeout(t *testing.T) {
 		}))
 		c := w.Servers[0].DialForward()
 		timeout, refused := c.Pipelined("SET late 0"), "-"+string(executor.ErrAfterTimeout)
+		c.WantPipelined(timeout+"; "+refused, "SET late 0; INCR n") // the default is strict
+		c.Want("OK", "CONSISTENCY", "ORDER", "NORMAL")
 		c.WantPipelined(timeout+"; :1; :0; :1", "SET late 0; INCR n; PUBLISH news x; DEL n")
 		c.Want("OK", "CONSISTENCY", "ORDER", "STRICT")
 		for _, later := range []string{"INCR n", "PUBLISH news x", "BLPOP n 0", "FLUSHDB", "EVAL redis.call('publish','news','x') 0"} {
