@@ -90,15 +90,15 @@ func standaloneChecks() checks {
 	}
 }
 
-// sharesOverwrites checks that pipelined SETs share a transaction when their order is strict.
-func sharesOverwrites(x *trial) {
-	x.causes("strict", func() bool {
+// overlapsOverwrites checks that pipelined SETs share no transaction when their order is normal.
+func overlapsOverwrites(x *trial) {
+	x.causes("normal", func() bool {
 		x.do("CONFIG RESETSTAT")
 		err := x.conn.Send([]byte("SET a 1\r\nSET b 1\r\nSET c 1\r\nSET d 1\r\n"))
 		for i := 0; i < 4 && err == nil; i++ {
 			_, err = x.conn.Receive()
 		}
-		return err == nil && strings.Contains(x.do("INFO everything"), "spanning_transactions:1\r")
+		return err == nil && strings.Contains(x.do("INFO everything"), "spanning_transactions:0\r")
 	})
 }
 
@@ -107,7 +107,7 @@ func clusterChecks() checks {
 		"consistency.read":      replies("ALL", "CONSISTENCY", "read\r\n$3\r\nALL"),
 		"consistency.write":     replies("ONE", splitMulti, "transactions_over_slots:1"),
 		"multi-by-slot":         replies("yes", splitMulti, "transactions_over_slots:1"),
-		"pipeline-order":        sharesOverwrites,
+		"pipeline-order":        overlapsOverwrites,
 		"plain-transactions":    replies("yes", splitMulti, "transactions_over_slots:1"),
 		"sync-transactions":     checkSyncTransactions,
 		"transaction-max-keys":  replies("2", "MSETNX a 1 b 2 c 3", "transaction-max-keys"),
