@@ -52,13 +52,14 @@ func wantCost(w *servertest.Cluster, t *testing.T, operations, messages int, do 
 	}
 }
 
-// A snapshot needs a second pass if it has asked more than one peer. MGET slot by slot asks each node once.
+// A snapshot needs a second pass if it has sent more than one request. MGET slot by slot asks each node once.
 func TestMGetAsksEachNodeOnceInAPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, shape := range []struct {
 			nodes, messages int
+			perWindow       int // messages of an MGET with several windows
 			bySlot          bool
-		}{{3, 2, false}, {5, 12, false}, {3, 2, true}, {5, 6, true}} {
+		}{{3, 2, 4, false}, {5, 12, 12, false}, {3, 2, 2, true}, {5, 6, 6, true}} {
 			messages := shape.messages
 			w := servertest.NewCluster(t, shape.nodes, 3, func(o *server.Options) { o.Settings.MultiBySlot = shape.bySlot })
 			c := w.Servers[0].DialForward()
@@ -66,7 +67,7 @@ func TestMGetAsksEachNodeOnceInAPass(t *testing.T) {
 			mget := func() { c.Want(fmt.Sprintf("%q", all[:50]), withKeys("MGET", all[:50])...) }
 			kinds := []peerwire.Kind{peerwire.KindMultiRead, peerwire.KindMultiReadReply}
 			wantCost(w, t, 0, messages, mget, kinds...)
-			wantCost(w, t, 0, 20*messages, func() { c.Want(values, withKeys("MGET", all)...) }, kinds...)
+			wantCost(w, t, 0, 20*shape.perWindow, func() { c.Want(values, withKeys("MGET", all)...) }, kinds...)
 			w.Muted[1].Store(true)
 			wantCost(w, t, 0, messages, mget, kinds...)
 			w.Kill(1, 2)
