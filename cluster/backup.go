@@ -96,7 +96,7 @@ func (ps *Pause) countRecovered() (sum uint64) {
 func (ps *Pause) Kept() error {
 	switch {
 	case ps.partitions.closed() != ps.closed:
-		return errors.New("a partition has opened during the pause: make another backup")
+		return errors.New("a partition has opened during the pause: try again")
 	case ps.countRecovered() != ps.recovered:
 		return errors.New("a transaction of a former primary was committed during the copy")
 	case ps.view.Time() >= ps.until:

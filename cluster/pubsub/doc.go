@@ -32,8 +32,8 @@
 //
 // # Order
 //
-// A publisher's node asks for word that its messages have arrived, by an empty change of its list (Delivery). A subscriber's node asks all
-// nodes for the messages of their open writes (Exchange.BeginRound).
+// A publisher's node asks for a confirmation that its messages have arrived, by an empty change of its list (Delivery). A subscriber's node
+// asks all nodes for the messages of their open writes (Exchange.BeginRound).
 //
 // # Shard channels
 //

@@ -51,7 +51,7 @@ type Reader struct {
 // Close gives up the snapshot on all nodes.
 func (r *Reader) Close() {
 	r.stop()
-	r.group.tell(stepClose)
+	r.group.broadcast(stepClose)
 	r.renewing.Wait()
 }
 

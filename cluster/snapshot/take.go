@@ -48,7 +48,7 @@ func (h *Holder) Take(level quorum.Choice) (*Reader, error) {
 		err = g.copy()
 	}
 	if err != nil {
-		g.tell(stepClose)
+		g.broadcast(stepClose)
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(h.stopped)
@@ -96,11 +96,11 @@ func (g *group) check(views map[object.NodeID]result, closed bool) error {
 		}
 		in := codec.NewReader(views[id].answer, ask.ErrMalformed)
 		if ring.Epoch(in.Uint64()) != g.ring.Epoch() || in.Err() != nil {
-			return fmt.Errorf("node %016x has another ring", uint64(id))
+			return fmt.Errorf("node %016x has not finished the same change of the ring", uint64(id))
 		}
 		for closed && in.Len() >= 8 {
 			if other := object.NodeID(in.Uint64()); !slices.Contains(g.members, other) {
-				return fmt.Errorf("node %016x does not answer, but node %016x takes it for alive", uint64(other), uint64(id))
+				return fmt.Errorf("node %016x does not answer, but node %016x still reaches it", uint64(other), uint64(id))
 			}
 		}
 	}
@@ -170,8 +170,8 @@ func (g *group) askAll(s step) map[object.NodeID]result {
 	return results
 }
 
-// tell sends a step to all members, and waits for no other node. The leases cover a message that is lost.
-func (g *group) tell(s step) {
+// broadcast sends a step to all members, and waits for no other node. The leases cover a message that is lost.
+func (g *group) broadcast(s step) {
 	o, question := &g.holder.o, encodeQuestion(s, g.id, nil)
 	for _, id := range g.members {
 		if id != o.ID {
@@ -190,7 +190,7 @@ func (g *group) renew(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			g.tell(stepRenew)
+			g.broadcast(stepRenew)
 		}
 	}
 }

@@ -13,7 +13,7 @@ type MultiStep struct {
 	Attempt object.Stamp // Step.ID. Only a first attempt locks by MultiStep, so it is Step.Age too
 	// These fields are those of Step, for all steps.
 	Patience, Lasts, Delay uint32
-	Last                   bool
+	Last, Heads            bool
 	Home                   Home
 	Steps                  []SlotStep
 	// Drops are those of earlier transactions. They get no result.
@@ -46,7 +46,7 @@ func (m *MultiStep) bodySize() (s sizer) {
 }
 
 func (m *MultiStep) appendBody(dst []byte) []byte {
-	dst = appendStamp(appendFlagsAndHome(dst, bit(m.Last, 1), m.Home), m.Attempt)
+	dst = appendStamp(appendFlagsAndHome(dst, bit(m.Last, 1)|bit(m.Heads, stepHeads), m.Home), m.Attempt)
 	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, m.Patience), m.Lasts)
 	dst = binary.AppendUvarint(binary.BigEndian.AppendUint32(dst, m.Delay), uint64(len(m.Steps)))
 	for i := range m.Steps {
@@ -61,8 +61,9 @@ func (m *MultiStep) appendBody(dst []byte) []byte {
 
 func decodeMultiStep(r reader, h Header) (Message, error) {
 	const minStep = 4
-	f := r.flags(1 | hasHome)
-	m := &MultiStep{Header: h, Last: f&1 != 0, Home: r.home(f), Attempt: r.stamp(), Patience: r.Uint32(), Lasts: r.Uint32(), Delay: r.Uint32()}
+	f := r.flags(1 | hasHome | stepHeads)
+	m := &MultiStep{Header: h, Last: f&1 != 0, Heads: f&stepHeads != 0, Home: r.home(f), Attempt: r.stamp()}
+	m.Patience, m.Lasts, m.Delay = r.Uint32(), r.Uint32(), r.Uint32()
 	m.Steps = sliceOf[SlotStep](r.Count(minStep, object.SlotCount))
 	for i := range m.Steps {
 		r.slotStep(&m.Steps[i], m.Attempt)

@@ -80,6 +80,7 @@ type Step struct {
 	// Of StepLock:
 	Age      object.Stamp // the ID of the first attempt. An older transaction takes the keys of a younger one
 	Writes   bool         // the transaction may write
+	Heads    bool         // long strings are lent only where AskedKey.Refs names them. It needs UpgradeFinished
 	Patience uint32       // ms after which anybody may take the keys
 	Lasts    uint32       // ms after which the keys are free
 	MaxBytes uint32       // of the reply
@@ -105,8 +106,8 @@ type KeyNote struct {
 	Leftovers object.Type  // as in rows.News
 }
 
-// stepFrees is the flag of Step.Frees.
-const stepFrees = 8
+// The flags of Step.Frees and Step.Heads.
+const stepFrees, stepHeads = 8, 16
 
 // stepMark begins the body of a step. Commands begin with their version, and flushes and barriers with other bytes after the zero.
 const stepMark = "\x00\xfe"
@@ -118,7 +119,8 @@ func IsStep(body []byte) bool {
 
 // Append appends the step.
 func (s *Step) Append(dst []byte) []byte {
-	dst = appendFlagsAndHome(append(append(dst, stepMark...), byte(s.Kind)), bit(s.Last, 1)|bit(s.Writes, 2)|bit(s.Frees, stepFrees), s.Home)
+	flags := bit(s.Last, 1) | bit(s.Writes, 2) | bit(s.Frees, stepFrees) | bit(s.Heads, stepHeads)
+	dst = appendFlagsAndHome(append(append(dst, stepMark...), byte(s.Kind)), flags, s.Home)
 	dst = binary.BigEndian.AppendUint64(appendStamp(dst, s.ID), s.Token)
 	switch s.Kind {
 	case StepLock:
@@ -140,8 +142,8 @@ func DecodeStep(body []byte) (s Step, err error) {
 	r := reader{Reader: codec.NewReader(body[len(stepMark):], ErrMalformed)}
 	s.Kind = StepKind(r.Uint8())
 	r.Require(s.Kind >= StepLock && s.Kind <= StepForget)
-	f := r.flags(3 | hasHome | stepFrees)
-	s.Home, s.Frees = r.home(f), f&stepFrees != 0
+	f := r.flags(3 | hasHome | stepFrees | stepHeads)
+	s.Home, s.Frees, s.Heads = r.home(f), f&stepFrees != 0, f&stepHeads != 0
 	s.Last, s.Writes, s.ID, s.Token = f&1 != 0, f&2 != 0, r.stamp(), r.Uint64()
 	switch s.Kind {
 	case StepLock:

@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/operation/multiread"
 	"github.com/rondokv/rondo/cluster/route"
+	"github.com/rondokv/rondo/cluster/route/order"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -158,6 +159,8 @@ func (s *snapshot) readTogether(parts []snapshotPart, limited bool) bool {
 		s.x.Settle()
 		return true
 	case s.x.Tracking != nil:
+		return false
+	case limited && slices.ContainsFunc(tx.requests, func(r runnable) bool { return !r.shareable(s.x, order.OneSlot) }):
 		return false
 	}
 	done := tx.run()

@@ -18,7 +18,7 @@ type SpanStep struct {
 	// may have no keys. The Commit has the Replies of the members that it commits.
 	Batch   uint64
 	Replies [][]byte
-	// Overwrites marks the lock of a wire.SlotOverwrite. It lends only the heads of its keys.
+	// Overwrites marks the lock of a wire.SlotOverwrite. It loads only the heads of its keys.
 	Overwrites bool
 
 	reads object.ReadSet // of a lock
@@ -96,13 +96,23 @@ func (s *SpanStep) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 	s.Reply.Verdict, s.Reply.Keys = wire.VerdictDone, make([][]byte, len(v.Keys))
 	left := min(int(s.MaxBytes), MaxSendBytes)
 	for i := range v.Keys {
-		k := &v.Keys[i]
-		s.Reply.Keys[i] = object.AppendLent(object.Room(lentBytes+k.Row.EncodedLen()), k, s.reads.Elements[s.from[i]:s.from[i+1]])
+		s.Reply.Keys[i] = s.lend(&v.Keys[i], s.reads.Elements[s.from[i]:s.from[i+1]])
 		if left -= len(s.Reply.Keys[i]); left < 0 {
 			s.Reply.Verdict, s.Reply.Keys = wire.VerdictLarge, nil
 			return
 		}
 	}
+}
+
+// lend encodes a key that was loaded for some references. With Heads, a long string looks as if it were detached.
+func (s *SpanStep) lend(k *object.KeyState, refs []object.ElementRef) []byte {
+	r := &k.Row
+	plain := len(r.Totals) == 0 && r.Siblings == nil
+	if s.Heads && plain && len(r.Value.Bytes) > lentBytes && !slices.ContainsFunc(refs, func(e object.ElementRef) bool { return e.IsString() }) {
+		defer func(loaded object.Value) { r.Value = loaded }(r.Value)
+		r.Value.Detach()
+	}
+	return object.AppendLent(object.Room(lentBytes+r.EncodedLen()), k, refs)
 }
 
 // About so many bytes go to a lent key beside its rows, and to a step beside its keys and its entry.

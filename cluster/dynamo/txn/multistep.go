@@ -49,7 +49,7 @@ func (tx *Transactions) mayLend(id object.Stamp, slot object.Slot, keys []object
 func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.SlotStep) (declined wire.SlotResult) {
 	s := request.SpanStep{Step: wire.Step{
 		Kind: wire.StepLock, ID: m.Attempt, Age: m.Attempt, Patience: m.Patience, Lasts: m.Lasts, Home: m.Home,
-		Keys: step.Keys, MaxBytes: uint32(maxLentBytes / len(m.Steps)),
+		Keys: step.Keys, Heads: m.Heads, MaxBytes: uint32(maxLentBytes / len(m.Steps)),
 	}}
 	s.Overwrites = step.Kind == wire.SlotOverwrite
 	if !tx.lends() || !tx.permission.Undisputed() || s.DecodeReads() != nil {

@@ -145,6 +145,7 @@ func (e *Evaluator) decode(r *Read, p Part) bool {
 		// The replicas know only the clock of the request. They could show the key again after a later expiry.
 		if err != nil || k.ExpiredBetween(r.began, now) {
 			s.verdict = left
+			r.recheck.givenUp++
 			return false
 		}
 		k.Secret = r.opt.Secret

@@ -17,7 +17,8 @@ const maxRechecks = 3
 // recheck is the state of the passes after the first.
 type recheck struct {
 	passes  int
-	steady  int  // how many slots were agreed when the latest pass began
+	steady  int  // how many slots were agreed when the latest pass began, or were given up just before
+	givenUp int  // by evaluations since the latest pass. An earlier part may have its result from such a slot
 	ownOnly bool // the latest pass asks no peer
 }
 
@@ -27,7 +28,7 @@ func (r *Read) Recheck(now timing.Time, ran bool) {
 	r.index()
 	// If a single peer has answered for one instant, and this node has had the same rows before and after, a majority had them at that instant.
 	ownOnly := r.opt.AtomicReplies && !ran && r.asked <= 1 && r.recheck.passes == 0
-	r.recheck = recheck{passes: r.recheck.passes + 1, ownOnly: ownOnly}
+	r.recheck = recheck{passes: r.recheck.passes + 1, steady: r.recheck.givenUp, ownOnly: ownOnly}
 	for i := range r.slots {
 		s := &r.slots[i]
 		if s.verdict != agreed {

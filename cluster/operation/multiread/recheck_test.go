@@ -124,3 +124,21 @@ func TestExpiryBeforeTheRecheckIsAChange(t *testing.T) {
 		}
 	}
 }
+
+// The second key expires before its evaluation, so its slot is given up. But the first key has its result from that slot.
+func TestSlotThatIsGivenUpIsAChange(t *testing.T) {
+	g := newRig(t, 3, 2)
+	g.expiry = 1001
+	r := g.finish(Start(g.now, g, g.Options))
+	var e Evaluator
+	first := e.Eval(r, checkOp{t, g.Keys[:1]}, Part{To: 1})
+	g.clock = object.HLCOf(1002)
+	if second := e.Eval(r, checkOp{t, g.Keys[1:]}, Part{From: 1, To: 2}); first != Answered || second != Unsteady {
+		t.Fatalf("the results are %v and %v", first, second)
+	}
+	for pass, want := range []bool{false, true} {
+		if confirmed, _ := g.recheck(r, true); confirmed != want {
+			t.Errorf("pass %d: confirmed is %v", pass, confirmed)
+		}
+	}
+}

@@ -30,8 +30,10 @@ type loans struct {
 
 	stepper *stepper // of the latest lock by multi-steps; nil if there was none
 	crowded bool     // wire.SlotResult.Crowded, of any slot
-	// overwrites says that the running evaluation replaces its keys without a look at them.
-	overwrites bool
+
+	// Of the running evaluation:
+	overwrites bool // it replaces its keys without a look at them
+	heads      bool // wire.Step.Heads
 }
 
 // part is a slot in which the attempt has asked for locks.
@@ -279,7 +281,7 @@ func (ls *loans) completeLock(s *wire.Step) {
 	if t.Limits.Time > 0 {
 		lasts = t.timeLimit() - spent + t.Timeout
 	}
-	s.Age, s.Writes, s.MaxBytes = ls.age, t.Write, math.MaxInt32
+	s.Age, s.Writes, s.Heads, s.MaxBytes = ls.age, t.Write, ls.heads, math.MaxInt32
 	s.Patience, s.Lasts = millis(t.Timeout+2*spent+timing.Time(len(ls.parts))*timePerSlot), millis(lasts)
 	if t.Home != nil {
 		s.Home = wire.HomeAt(t.Home.Slot)

@@ -196,7 +196,8 @@ func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
 	if ls.overwrites {
 		lock = s.lockForOverwrite
 	}
-	s.template.Patience, s.template.Lasts, s.template.Home = calls[0].Step.Patience, calls[0].Step.Lasts, calls[0].Step.Home
+	first := &calls[0].Step
+	s.template.Patience, s.template.Lasts, s.template.Home, s.template.Heads = first.Patience, first.Lasts, first.Home, first.Heads
 	for i, o := range lock(t.courier, ls.host, calls) {
 		if !o.agreed() {
 			left = append(left, calls[i]) // it joins the hold, if there is one

@@ -49,12 +49,14 @@ type clockCourier struct {
 	ahead  object.HLC
 	silent bool // the followers do not answer a SlotClock
 	kinds  []wire.SlotStepKind
+	heads  bool // a message has had Heads
 }
 
 func (c *clockCourier) Await(call *MultiCall) {
 	for _, s := range call.Message.Steps {
 		c.kinds = append(c.kinds, s.Kind)
 	}
+	c.heads = c.heads || call.Message.Heads
 	if call.Message.Steps[0].Kind == wire.SlotClock {
 		if c.silent {
 			return
@@ -114,7 +116,7 @@ func TestOverwriteDuringAnUpgrade(t *testing.T) {
 	if err := tx.Run(h); err != nil {
 		t.Fatal(err)
 	}
-	if slices.Max(h.kinds) > wire.SlotVote || !slices.Contains(h.kinds, wire.SlotCompare) {
-		t.Errorf("the steps have the kinds %v", h.kinds)
+	if slices.Max(h.kinds) > wire.SlotVote || !slices.Contains(h.kinds, wire.SlotCompare) || h.heads {
+		t.Errorf("the steps have the kinds %v, and Heads is %v", h.kinds, h.heads)
 	}
 }

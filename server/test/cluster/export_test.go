@@ -354,7 +354,7 @@ func TestExportWithoutAPause(t *testing.T) {
 		w, stores := startWatched(t, nil)
 		cut := func(from, to object.NodeID, _ wire.Message) bool { return from*to == 3 }
 		w.Lose.Store(&cut)
-		if _, err := exportAt(w.Servers[0], "QUORUM"); err == nil || !strings.Contains(err.Error(), "takes it for alive") {
+		if _, err := exportAt(w.Servers[0], "QUORUM"); err == nil || !strings.Contains(err.Error(), "still reaches it") {
 			t.Errorf("with a cut link: %v", err)
 		}
 		wantOpenSnapshots(t, stores, 0, 0, 0)

@@ -225,9 +225,9 @@ func TestLargeValuesOfSeveralKeys(t *testing.T) {
 				t.Errorf("MGET of %d bytes each: %.100s", size, servertest.Show(got))
 			}
 			c.Want(":4", "EXISTS", "a", "b", "c", "d")
+			c.Want("OK", "MSET", "a", "1", "b", "1")
+			c.Want(":2", "DEL", "c", "d")
 		}
-		c.Want("OK", "MSET", "a", "1", "b", "1")
-		c.Want(":2", "DEL", "c", "d")
 	})
 }
 
