@@ -17,20 +17,20 @@ func scriptRows() []row {
 	return []row{
 		{name: "script|debug", run: scriptDebug},
 		{name: "script|exists", run: scriptExists},
-		{name: "script|flush", run: scriptFlush},
+		{name: "script|flush", run: scriptFlush, changesScripts: true},
 		{name: "script|help", run: helpCommand},
 		{name: "script|kill", run: scriptKill},
-		{name: "script|load", run: scriptLoad},
+		{name: "script|load", run: scriptLoad, changesScripts: true},
 		{name: "script|show", run: scriptShow},
 
-		{name: "function|delete", run: functionDelete},
+		{name: "function|delete", run: functionDelete, changesScripts: true},
 		{name: "function|dump", run: functionDump},
-		{name: "function|flush", run: functionFlush},
+		{name: "function|flush", run: functionFlush, changesScripts: true},
 		{name: "function|help", run: helpCommand},
 		{name: "function|kill", run: scriptKill},
 		{name: "function|list", run: functionList},
-		{name: "function|load", run: functionLoad},
-		{name: "function|restore", run: functionRestore},
+		{name: "function|load", run: functionLoad, changesScripts: true},
+		{name: "function|restore", run: functionRestore, changesScripts: true},
 		{name: "function|stats", run: functionStats},
 	}
 }

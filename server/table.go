@@ -20,6 +20,8 @@ type row struct {
 	free bool
 	// prepares: the command may change how later commands on keys run, or who gets their messages. See execution.
 	prepares bool
+	// changesScripts: the command may change the code that EVALSHA or FCALL runs.
+	changesScripts bool
 	// allKeys: the command lists, counts or deletes all keys, and a script can run it.
 	allKeys bool
 	// inMulti: the command runs at once within MULTI instead of being queued.

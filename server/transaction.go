@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -177,6 +178,7 @@ type execution struct {
 	rights *rights.Rights       // that the queue was checked against
 
 	scripted bool // commands such as DBSIZE run as scripts, within the operation
+	lastCall int  // the index of the last command that callsByName; 0 if there is none
 }
 
 func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
@@ -256,6 +258,9 @@ func (x *execution) prepare(watched []command.Watched, maySplit bool) resp.Error
 			continue
 		}
 		x.tx.Plans[i].DB = db
+		if q.callsByName() {
+			x.lastCall = i
+		}
 		if x.isOperation(q.e) {
 			bad := x.plan(i)
 			if bad != "" {
@@ -264,7 +269,7 @@ func (x *execution) prepare(watched []command.Watched, maySplit bool) resp.Error
 		}
 		db = q.dbAfter(db)
 	}
-	x.tx.Route(maySplit)
+	x.tx.Route(maySplit && x.lastCall == 0) // such a call may get other code, and the parts could not be joined again
 	return ""
 }
 
@@ -362,12 +367,32 @@ func (x *execution) operationEnd() (end int) {
 
 // preparationEnd returns the index behind the last command that must run before the operation.
 func (x *execution) preparationEnd() (end int) {
-	for i, q := range x.queue[:x.operationEnd()] {
-		if q.e.prepares {
+	last := x.operationEnd()
+	for i, q := range x.queue {
+		if q.e.prepares && i < last || x.preparesCalls(i) {
 			end = i + 1
 		}
 	}
 	return end
+}
+
+// callsByName reports whether a command runs code that was loaded earlier.
+func (q queued) callsByName() bool {
+	return strings.HasPrefix(q.e.cmd.Name, "evalsha") || strings.HasPrefix(q.e.cmd.Name, "fcall")
+}
+
+// preparesCalls reports whether command i may change the code of a later command.
+func (x *execution) preparesCalls(i int) bool { return x.queue[i].e.changesScripts && i < x.lastCall }
+
+// followScripts plans the calls from an index on again, up to the next change of their code.
+func (x *execution) followScripts(from int) {
+	for i := from; i <= x.lastCall && !x.queue[i].e.changesScripts; i++ {
+		if p := &x.tx.Plans[i]; x.queue[i].callsByName() && !p.Refused {
+			if bad := x.plan(i); bad != "" {
+				p.Reply = bad.Value()
+			}
+		}
+	}
 }
 
 // checkPreparations refuses a transaction with a command that can run neither before the operation nor after it.
@@ -376,7 +401,7 @@ func (x *execution) checkPreparations(watches bool) resp.Error {
 	for i, q := range x.queue[:x.preparationEnd()] {
 		name := q.e.cmd.Name
 		switch {
-		case q.e.prepares && watches: // it must not run if a watched key has changed
+		case (q.e.prepares || x.preparesCalls(i)) && watches: // it must not run if a watched key has changed
 			return resp.ExecAborted("after WATCH, '" + name + "' must come after all commands on keys")
 		case q.e.changesRights() && afterScript: // all scripts of an operation have the same rights
 			return resp.ExecAborted("'" + name + "' must come before all scripts, or after all commands on keys")
@@ -392,14 +417,21 @@ func (e *entry) changesRights() bool {
 
 // run runs the queue, and returns the reply to EXEC.
 func (x *execution) run() resp.Value {
-	prepared, end := x.preparationEnd(), x.operationEnd()
+	prepared := x.preparationEnd()
 	for i, q := range x.queue[:prepared] {
 		if !x.isOperation(q.e) && !q.e.cmd.Publishes() {
 			x.tx.Track(i)
 			x.runHandler(i)
 			x.followRights(i + 1)
 		}
+		if x.preparesCalls(i) {
+			x.followScripts(i + 1)
+		}
 	}
+	if prepared > 0 && x.lastCall > 0 {
+		x.tx.Route(false)
+	}
+	end := x.operationEnd()
 	for i := range end {
 		x.planMessage(i)
 	}

@@ -264,6 +264,30 @@ func TestNothingDividesAMulti(t *testing.T) {
 	})
 }
 
+func TestMultiCallsTheCodeThatItHasLoaded(t *testing.T) {
+	onEachLayout(t, func(t *testing.T, _ bool, dial func(int) *servertest.Client) {
+		c := dial(0)
+		load := func(step int) []string {
+			code := "#!lua name=l\nredis.register_function('f', function(keys) return redis.call('incrby', keys[1], %d) end)"
+			return []string{"FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(code, step)}
+		}
+		want := func(reply string, queue ...[]string) {
+			t.Helper()
+			c.Want("OK", "MULTI")
+			for _, words := range queue {
+				c.Want("QUEUED", words...)
+			}
+			c.Want(reply, "EXEC")
+		}
+		call := strings.Fields("FCALL f 1 a")
+		want(`["l" :1 OK]`, load(1), call, strings.Fields("SET b 1"))
+		want(`[:2 "l" :12]`, call, load(10), call)
+		want(`[OK -ERR Function not found "12"]`, strings.Fields("FUNCTION DELETE l"), call, strings.Fields("GET a"))
+		const sha = "70393c02c0ae956b2d4f6cd749d6f669d6a804fc"
+		want(`["`+sha+`" :21]`, strings.Fields("SCRIPT LOAD return(21)"), []string{"EVALSHA", sha, "0"})
+	})
+}
+
 // The replies are those of Redis 8, except for the two refusals.
 func TestServerCommandsInMulti(t *testing.T) {
 	onEachLayout(t, func(t *testing.T, _ bool, dial func(int) *servertest.Client) {
