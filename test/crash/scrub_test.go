@@ -26,7 +26,9 @@ func scrubValue(i int) string { return strings.Repeat(fmt.Sprintf("%04d-", i), 2
 // TestScrub flips a byte in a table of one of three running nodes. A scrub finds it, though all rows are in memory, and the rows are replaced. Clients
 // of that node get right answers all the time, and in the end it has every row by itself.
 func TestScrub(t *testing.T) {
-	ring := harness.StartRing(t, 3, harness.Options{Flags: []string{"--memory.limit", "64mb", "--scrub.interval", "off", "--scrub.rate", "off"}})
+	// In a strict pipeline, the writes would leave entries in the registers, and the damage could miss all rows of keys.
+	flags := []string{"--memory.limit", "64mb", "--scrub.interval", "off", "--scrub.rate", "off", "--pipeline-order", "normal"}
+	ring := harness.StartRing(t, 3, harness.Options{Flags: flags})
 	node := ring.Nodes[2]
 	err := allRows(node, func(i int) []string { return []string{"SET", fmt.Sprint("row:", i), scrubValue(i)} }, func(int) string { return "+OK" })
 	if err != nil {

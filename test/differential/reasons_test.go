@@ -29,6 +29,7 @@ func TestReasons(t *testing.T) {
 		{Cluster, "alone", [][]string{{"MULTI"}, {"SET", "a", "1"}, {"SET", "b", "1"}, {"EXEC"}}},
 		{Cluster, "aborted", [][]string{{"MULTI"}, {"SET", "a", "1"}, {"SET", "b", "1"}, {"NOTHING"}, {"EXEC"}}},
 		{Cluster, "mode", [][]string{{"HELLO", "3"}}},
+		{RingDefault, "own-slots", [][]string{strings.Fields("MSET a 1 b 1 c 1 d 1 e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1 m 1 n 1 o 1 p 1"), {"DBSIZE"}}},
 		{RingDefault, "ring-mode", [][]string{{"HELLO", "3"}}},
 		{Ring, "copies", [][]string{{"SET", "a", "1"}, {"WAIT", "0", "0"}}},
 		{Forward, "grown", [][]string{{"WATCH", "a"}, {"BITFIELD", "a", "OVERFLOW", "FAIL", "SET", "u8", "#2", "284"}, {"MULTI"}, {"EXEC"}}},

@@ -41,11 +41,11 @@ func onAllKeys(name string) bool {
 	return slices.Contains([]string{"SCAN", "KEYS", "DBSIZE", "RANDOMKEY", "FLUSHDB", "FLUSHALL"}, name)
 }
 
-// forClusterClients says whether only a cluster client can follow a command on the default port of a ring. A random cursor of SCAN covers
-// only the node's own slots. RESET and READWRITE undo the READONLY that keeps MOVED away.
+// forClusterClients says whether only a cluster client can follow a command on the default port of a ring. See the reason "own-slots". RESET
+// and READWRITE undo the READONLY that keeps MOVED away.
 func forClusterClients(args []string) bool {
 	name := commandName(args)
-	return name == "SCAN" || name == "RESET" || name == "READWRITE"
+	return onAllKeys(name) || name == "RESET" || name == "READWRITE"
 }
 
 // callsPerEpoch is how many scripts an epoch of NewCallsEpoch has, unless it is to be shorter.

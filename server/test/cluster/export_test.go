@@ -76,7 +76,7 @@ func mustExport(t *testing.T, r *servertest.Server, level string) exportedKeys {
 func (keys exportedKeys) texts() map[string]string {
 	texts := map[string]string{}
 	for name, r := range keys {
-		texts[name] = fmt.Sprint(r.ExpiresAt, r.Value.Type, r.Value.String, r.Value.Elements, r.Value.Stream)
+		texts[name] = fmt.Sprint(r.ExpiresAt, r.Value.Type, string(r.Value.String), r.Value.Elements, r.Value.Stream)
 	}
 	return texts
 }
