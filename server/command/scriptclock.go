@@ -79,6 +79,7 @@ func ticksPerMicro(near object.HLC) int { return int(near.PerMilli()/1000) + 1 }
 type scriptTime struct {
 	reading   object.HLC // 0 until the script calls TIME
 	under     int64      // Steps.Now when the reading was taken
+	latest    object.HLC // Steps.latest at that time
 	ordered   bool       // it was taken by an evaluation that may write
 	overtakes int
 	shown     bool // the running evaluation has returned it
@@ -104,13 +105,20 @@ func (t *scriptTime) choose(s *Steps, services *Services) {
 	ordered := s.in.Stamp.Node != 0
 	switch {
 	case t.reading == 0, t.under != s.Now(), ordered && !t.ordered:
-	case t.reading < s.latest && t.overtakes < maxOvertakes:
+	case t.overtakenBy(s.latest) && t.overtakes < maxOvertakes:
 		t.overtakes++
 	default:
 		return
 	}
 	t.reading, t.under, t.ordered = s.in.Stamp.HLC, s.Now(), ordered
+	t.latest = s.latest
 	if services != nil && services.SkipClock != nil {
 		t.reading = services.SkipClock(t.reading, ticksPerMicro(t.reading))
 	}
+}
+
+// overtakenBy reports whether the latest write of the keys may have shown the same time as the reading, or a later time. The rows have only
+// the stamp of that write, and its script has taken its reading just after that stamp, perhaps on another node.
+func (t *scriptTime) overtakenBy(latest object.HLC) bool {
+	return t.reading < latest || latest != t.latest && latest.UnixMilli() == t.reading.UnixMilli()
 }
