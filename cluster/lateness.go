@@ -50,6 +50,7 @@ func (l watchedLinks) Send(to object.NodeID, m wire.Message) bool {
 // passOver lets the running operations go on without a peer whose answers are overdue.
 func (n *Node) passOver(id object.NodeID) {
 	n.log.Debug("a peer is late", "peer", id)
+	n.courier.GiveUp(id)
 	n.partitions.everyLocked(func(p *partition) {
 		if p.core.Busy() {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now timing.Time) { p.core.Overdue(now, id) }))

@@ -163,34 +163,66 @@ type stepScratch struct {
 	batches  []stored
 }
 
+// servedSteps is a peer's MultiStep, until its reply is sent. It is a syncedReply.
+type servedSteps struct {
+	replica  *slotReplica
+	from     object.NodeID
+	m        *wire.MultiStep
+	deadline timing.Time
+	seen     []multislot.Batch
+	reply    wire.MultiStepReply
+}
+
 // serveSteps is serveRead for the steps of a transaction.
 func (r *slotReplica) serveSteps(from object.NodeID, m *wire.MultiStep) {
-	answer := func(status wire.Status, results []wire.SlotResult) {
-		if len(m.Steps) > 0 {
-			h := r.View.Header(m.ID)
-			h.Asker = m.Asker
-			r.Links.Send(from, &wire.MultiStepReply{Header: h, Status: status, Results: results})
-		}
-	}
+	s := &servedSteps{replica: r, from: from, m: m, deadline: r.Deadline(&m.Header)}
 	if stepping := r.stepping.Add(1); stepping > r.maxServing {
-		r.stepping.Add(-1)
-		answer(wire.StatusOverloaded, nil)
+		s.answer(wire.StatusOverloaded)
 		return
 	}
-	deadline := r.Deadline(&m.Header)
-	r.Workers.Go(func() {
-		defer r.stepping.Add(-1)
-		var room [UpcomingKeys]multislot.Batch
-		results, seen := r.Step(m, deadline, room[:0])
-		for _, d := range m.Drops {
-			r.Drop(d)
-		}
-		if durable := r.AwaitDurable(seen, deadline); durable {
-			answer(wire.StatusOK, results)
-		} else {
-			answer(wire.StatusExpired, nil)
-		}
-	})
+	r.Workers.Go(s.run)
+}
+
+func (s *servedSteps) run() {
+	r := s.replica
+	s.reply.Results, s.seen = r.Step(s.m, s.deadline, make([]multislot.Batch, 0, len(s.m.Steps)))
+	r.Drop(s.m.Drops)
+	if slices.ContainsFunc(s.seen, func(b multislot.Batch) bool { return b.Syncs }) {
+		r.commitWaiters.replies.add(s)
+		return
+	}
+	s.awaitAndAnswer()
+}
+
+func (s *servedSteps) durable() bool {
+	return !slices.ContainsFunc(s.seen, func(b multislot.Batch) bool { return s.replica.partitions[b.Partition].durable.Load() < b.Number })
+}
+
+func (s *servedSteps) send() {
+	if s.durable() {
+		s.answer(wire.StatusOK)
+		return
+	}
+	s.replica.Workers.Go(s.awaitAndAnswer) // another goroutine has yet to settle a batch
+}
+
+func (s *servedSteps) awaitAndAnswer() {
+	if durable := s.replica.AwaitDurable(s.seen, s.deadline); durable {
+		s.answer(wire.StatusOK)
+		return
+	}
+	s.reply.Results = nil
+	s.answer(wire.StatusExpired)
+}
+
+func (s *servedSteps) answer(status wire.Status) {
+	r := s.replica
+	if len(s.m.Steps) > 0 {
+		s.reply.Header, s.reply.Status = r.View.Header(s.m.ID), status
+		s.reply.Asker = s.m.Asker
+		r.Links.Send(s.from, &s.reply)
+	}
+	r.stepping.Add(-1)
 }
 
 // Step implements multislot.Replica.
@@ -210,7 +242,7 @@ func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multi
 	batches := s.batches[:0]
 	for i := range m.Steps {
 		if i%UpcomingKeys == 0 {
-			r.prefetchSteps(&s.upcoming, m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
+			r.prefetchSteps(&s.upcoming, m.Attempt, m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
 		}
 		p := r.partitions.of(m.Steps[i].Slot)
 		if !p.open.Load() {
@@ -222,14 +254,16 @@ func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multi
 			at, batches = readClocks(r.View), batches[:0]
 			r.ticker.Standstill.Check(at.now)
 		}
-		var last uint64
+		last := multislot.Batch{Partition: p.number}
 		// The coordinator has stopped waiting, so nobody might release a lock.
 		if late := m.Steps[i].Kind.Locks() && at.now > deadline; !late {
-			last, batches = p.stepSlotLocked(at, m, i, &results[i], batches)
+			last.Number, batches = p.stepSlotLocked(at, m, i, &results[i], batches)
 		}
+		durable := p.durable.Load()
+		last.Syncs = p.syncsUpTo > durable
 		p.mu.Unlock()
-		if results[i].Done && last > p.durable.Load() {
-			seen = append(seen, multislot.Batch{Partition: p.number, Number: last})
+		if results[i].Done && last.Number > durable && m.Steps[i].Kind.AwaitsRows() {
+			seen = append(seen, last)
 		}
 	}
 	r.commitWaiters.hand(batches)
@@ -249,23 +283,44 @@ func (p *partition) stepSlotLocked(at instant, m *wire.MultiStep, i int, result 
 }
 
 // Drop implements multislot.Replica.
-func (r *slotReplica) Drop(d wire.SlotDrop) {
-	if p := r.partitions.of(d.Slot); p.open.Load() {
-		p.step(func(now timing.Time) { p.core.DropSlot(now, d) })
+func (r *slotReplica) Drop(drops []wire.SlotDrop) {
+	var room [UpcomingKeys]*partition
+	for some := range slices.Chunk(drops, UpcomingKeys) {
+		parts := room[:len(some)]
+		for i, d := range some {
+			parts[i] = r.partitions.of(d.Slot)
+		}
+		prefetchRegisters(parts)
+		for i, d := range some {
+			if p := parts[i]; p.open.Load() {
+				p.step(func(now timing.Time) { p.core.DropSlot(now, d) })
+			}
+		}
 	}
 }
 
-func (r *slotReplica) prefetchSteps(u *Upcoming, steps []wire.SlotStep) {
+func (r *slotReplica) prefetchSteps(u *Upcoming, attempt object.Stamp, steps []wire.SlotStep) {
+	var room [UpcomingKeys]*partition
+	parts := room[:len(steps)]
 	for i := range steps {
-		if step := &steps[i]; len(step.Keys) > 0 {
-			u.Add(step.Keys[0].Ref, step.Slot)
-		} else if step.Kind == wire.SlotApply && step.Entry != nil {
+		parts[i] = r.partitions.of(steps[i].Slot)
+	}
+	prefetchRegisters(parts)
+	for i := range steps {
+		switch step := &steps[i]; {
+		case len(step.Keys) > 0:
+			u.AddKeyRow(step.Keys[0].Ref, step.Slot, step.Kind == wire.SlotOverwrite)
+		case step.Kind != wire.SlotApply:
+		case step.Entry != nil:
 			u.AddKeyRow(step.Entry.Keys[0], step.Slot, true)
-		} else {
-			r.partitions.of(step.Slot).core.PrefetchFields()
+		case parts[i].mu.TryLock():
+			if e := parts[i].core.SpanEntry(attempt, step.Slot); e != nil {
+				u.AddKeyRow(e.Keys[0], step.Slot, true)
+			}
+			parts[i].mu.Unlock()
 		}
 	}
-	r.prefetcher.keys(u)
+	r.prefetcher.rows(u)
 }
 
 // AwaitDurable implements multislot.Replica. The last batch usually takes longest, so one wait is enough.

@@ -116,6 +116,7 @@ func (p *partition) sendLocked(e local.Envelope) {
 func (n *Node) PeerDown(id object.NodeID) {
 	n.asks.PeerDown(id) // before the partitions, of which one may be in a long step
 	n.pubsub.Down(id)
+	n.courier.GiveUp(id)
 	if n.lateness != nil {
 		n.lateness.Down(id)
 	}

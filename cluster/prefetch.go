@@ -3,6 +3,7 @@ package cluster
 import (
 	"sync"
 
+	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/readahead"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -114,4 +115,25 @@ func (f *prefetcher) messages(ms []wire.Message) {
 func (p *partition) prefetchAcks() {
 	p.core.PrefetchFor((*wire.WriteReply)(nil))
 	p.node.receipts.trail.Prefetch(uint16(p.number))
+}
+
+// prefetchRegisters prefetches the memory that the steps of a transaction touch in some partitions. That memory is a tree of pointers, which
+// a step would follow one cache miss after the other. So each level of all trees is prefetched before the next level is read.
+func prefetchRegisters(parts []*partition) {
+	for _, p := range parts {
+		prefetch.Of(p)
+	}
+	for _, p := range parts {
+		p.core.PrefetchFields()
+		prefetch.At(p.inventory, prefetch.Line)
+		p.node.receipts.trail.Prefetch(uint16(p.number))
+	}
+	for level := range dynamo.RegisterLevels {
+		for _, p := range parts {
+			if p.mu.TryLock() {
+				p.core.PrefetchRegister(level)
+				p.mu.Unlock()
+			}
+		}
+	}
 }

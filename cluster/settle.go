@@ -6,22 +6,66 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // commitWaiters wait for the disk in place of goroutines that have deadlines to keep: those of connections, and the ticker. A sync takes far
 // longer than a write of the log, so batches that need one have a queue of their own.
-type commitWaiters struct{ writes, syncs *commitQueue }
+type commitWaiters struct {
+	writes, syncs *commitQueue
+	replies       *syncedReplies
+}
 
 func newCommitWaiters(partitions int) commitWaiters {
-	return commitWaiters{newCommitQueue(partitions), newCommitQueue(partitions)}
+	syncs := newCommitQueue(partitions)
+	return commitWaiters{newCommitQueue(partitions), syncs, &syncedReplies{syncs: syncs}}
 }
 
 // start gives the writes several goroutines, because each durable batch takes a step of its partition's core.
 func (w commitWaiters) start(ctx context.Context, writers int, running *sync.WaitGroup, log *slog.Logger) {
-	running.Go(func() { w.syncs.run(ctx, log) })
+	running.Go(func() { w.runSyncs(ctx, log) })
 	for range writers {
-		running.Go(func() { w.writes.run(ctx, log) })
+		running.Go(func() {
+			var r commitRound
+			for w.writes.await(ctx) {
+				w.writes.settle(&r, log)
+			}
+		})
 	}
+}
+
+// runSyncs settles the batches that need a sync.
+func (w commitWaiters) runSyncs(ctx context.Context, log *slog.Logger) {
+	var r commitRound
+	var pace syncPace
+	for w.syncs.await(ctx) {
+		began := time.Now()
+		w.syncs.settle(&r, log)
+		w.replies.sweep()
+		time.Sleep(pace.restAfter(r.requests, time.Since(began)))
+	}
+}
+
+// syncPace lets a busy node rest between its syncs. Syncs without a pause would take a quarter of its processor time, and all operations
+// of a cloud volume. A few clients meet no rest, because each of them could only wait for it.
+type syncPace struct {
+	requests float64 // the moving average of commitRound.requests
+}
+
+const (
+	// A node is busy while more than so many requests share a sync, on average over about so many syncs.
+	busySyncRequests, averagedSyncs = 3, 32
+	// A rest takes so many times as long as its sync. It has a limit, so that a stalled sync does not delay the next sync too.
+	restPerSync, longestSyncRest = 2, 4 * time.Millisecond
+)
+
+// restAfter returns the rest after a sync.
+func (p *syncPace) restAfter(requests int, took time.Duration) time.Duration {
+	p.requests += (float64(requests) - p.requests) / averagedSyncs
+	if p.requests <= busySyncRequests {
+		return 0
+	}
+	return min(restPerSync*took, longestSyncRest)
 }
 
 // hand queues batches. It does not wait.
@@ -47,10 +91,16 @@ func (w commitWaiters) handSyncs(batches []stored) []stored {
 type commitQueue struct {
 	wake chan struct{} // capacity 1: a round is to begin
 
-	mu      sync.Mutex
-	batches []stored
-	places  []int32 // by partition: 1 + its index in batches; 0: none
-	called  bool    // a round is about to begin, or waits for the disk
+	mu     sync.Mutex
+	next   commitRound
+	places []int32 // by partition: 1 + its index in next.batches; 0: none
+	called bool    // a round is about to begin, or waits for the disk
+}
+
+// commitRound is the batches that one wait for the disk settles.
+type commitRound struct {
+	batches  []stored
+	requests int // how many calls of add have brought them
 }
 
 func newCommitQueue(partitions int) *commitQueue {
@@ -63,13 +113,14 @@ func (q *commitQueue) add(batches []stored) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.next.requests++
 	for _, b := range batches {
 		switch place := &q.places[b.part.number]; {
 		case *place == 0:
-			q.batches = append(q.batches, b)
-			*place = int32(len(q.batches))
-		case b.batch > q.batches[*place-1].batch:
-			q.batches[*place-1] = b
+			q.next.batches = append(q.next.batches, b)
+			*place = int32(len(q.next.batches))
+		case b.batch > q.next.batches[*place-1].batch:
+			q.next.batches[*place-1] = b
 		}
 	}
 	if !q.called {
@@ -78,45 +129,55 @@ func (q *commitQueue) add(batches []stored) {
 	}
 }
 
-// take returns all queued batches, and keeps the empty slice for the next batches.
-func (q *commitQueue) take(empty []stored) (round []stored) {
+// take returns the next round, and keeps the empty slice for later batches.
+func (q *commitQueue) take(empty []stored) (r commitRound) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, b := range q.batches {
+	for _, b := range q.next.batches {
 		q.places[b.part.number] = 0
 	}
-	round, q.batches = q.batches, empty
-	return round
+	r, q.next = q.next, commitRound{batches: empty}
+	return r
+}
+
+// isCalled reports whether a round is about to begin, or waits for the disk.
+func (q *commitQueue) isCalled() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.called
 }
 
 // callNext lets the next round begin.
 func (q *commitQueue) callNext() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.called = len(q.batches) > 0
+	q.called = len(q.next.batches) > 0
 	if q.called {
 		poke(q.wake)
 	}
 }
 
-func (q *commitQueue) run(ctx context.Context, log *slog.Logger) {
-	var round []stored
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-q.wake:
-		}
-		runtime.Gosched() // the other connections that are ready join the round
-		round = q.take(round[:0])
-		_ = round[0].commit.Wait() // settleAll meets the error again
-		q.callNext()
-		err := settleAll(round)
-		if err != nil {
-			log.Error("what was written is not durable", "error", err)
-		}
-		clear(round)
+// await waits until a round is to begin. It returns false once ctx has ended.
+func (q *commitQueue) await(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-q.wake:
+		return true
 	}
+}
+
+// settle runs a round, in the memory of an earlier round. REQUIRES: await has returned true.
+func (q *commitQueue) settle(r *commitRound, log *slog.Logger) {
+	runtime.Gosched() // the other connections that are ready join the round
+	*r = q.take(r.batches[:0])
+	_ = r.batches[0].commit.Wait() // settleAll meets the error again
+	q.callNext()
+	err := settleAll(r.batches)
+	if err != nil {
+		log.Error("what was written is not durable", "error", err)
+	}
+	clear(r.batches)
 }
 
 // hardenLocked makes a batch wait for a sync if the core asks for that. A partition's batches become durable in order, so a batch also

@@ -47,7 +47,7 @@ func TestRoundsOfCommitWaiters(t *testing.T) {
 			w.hand([]stored{{part: &parts[0], commit: written, batch: batch}, {part: &parts[1], commit: written, batch: batch}})
 		}
 		want("while the disk hangs", 0, 0, 0)
-		if n := len(w.writes.batches); n != 2 {
+		if n := len(w.writes.next.batches); n != 2 {
 			t.Errorf("%d batches wait for the next round, want one for each partition", n)
 		}
 		close(written)

@@ -17,19 +17,35 @@ import (
 )
 
 // Assembly evaluates an operation on keys that the primaries of several slots have lent, by the rules of an evaluation in a partition.
+// The zero Assembly is empty.
 type Assembly struct {
-	opts *local.Options
-	req  request.Request
-	r    *request.Call
+	opts   *local.Options
+	req    request.Request
+	r      *request.Call
+	memory request.Memory
 }
 
-// NewAssembly returns the assembly of an operation. level is its write level if it may write, and else its read level.
-func NewAssembly(opts *local.Options, op request.Op, write bool, level quorum.Choice) *Assembly {
-	a := &Assembly{opts: opts, req: request.Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}}
+// Init makes an empty assembly that of an operation. level is the write level if the operation may write, and else its read level.
+func (a *Assembly) Init(opts *local.Options, op request.Op, write bool, level quorum.Choice) {
+	a.opts, a.req = opts, request.Request{Op: op, Write: write, ReadLevel: level, WriteLevel: level}
 	a.r = request.CallOf(&a.req)
+	a.r.Memory = &a.memory
 	a.r.NeedMemory()
 	a.r.LimitMemory(opts.HasRoom)
-	return a
+}
+
+// keptKeys is for how many keys an empty assembly keeps memory.
+const keptKeys = 128
+
+// Empty forgets the operation, and keeps the memory of a small view. The reply may still point into the rows, so these are not used again.
+func (a *Assembly) Empty() {
+	keys, changes := a.memory.Exec.View.Keys, a.memory.Exec.Mutation.Changes
+	*a = Assembly{}
+	if cap(keys) <= keptKeys && cap(changes) <= keptKeys {
+		clear(keys)
+		clear(changes)
+		a.memory.Exec.View.Keys, a.memory.Exec.Mutation.Changes = keys[:0], changes[:0]
+	}
 }
 
 // Reads returns what the next evaluation has to see.

@@ -4,9 +4,11 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // StepSlot is a step that does step i of a MultiStep, and fills its result. Refused may still clear the result. It counts only once the
@@ -80,4 +82,21 @@ func (rp *replica) hasLent(s *wire.SlotStep) bool {
 		}
 	}
 	return true
+}
+
+// RegisterLevels is how many levels PrefetchRegister has.
+const RegisterLevels = txn.PrefetchLevels
+
+// PrefetchRegister prefetches one level of the memory that StepSlot and DropSlot touch. It reads the levels above. It is no step.
+func (p *Partition) PrefetchRegister(level int) {
+	if level == 0 && p.permission.contest != nil {
+		prefetch.Of(p.permission.contest)
+	}
+	p.voter.PrefetchLevel(level)
+	p.dispatch.txns.PrefetchLevel(level)
+}
+
+// SpanEntry returns this node's entry of a slot in a transaction over several slots; nil if it has none. It is no step.
+func (p *Partition) SpanEntry(id object.Stamp, slot object.Slot) *wire.Entry {
+	return p.voter.SpanEntry(id, slot)
 }

@@ -39,7 +39,7 @@ func (s steppedScene) ask(at *actor, step wire.SlotStep, change ...func(*wire.Mu
 func (s steppedScene) lock() wire.SlotResult {
 	r := s.ask(s.a, wire.SlotStep{Kind: wire.SlotLock})
 	if r.Done {
-		s.t1.token, s.t1.lender, s.t1.loans["k"] = r.Token, r.Lender, r.Keys[0]
+		s.t1.token, s.t1.lender, s.t1.loans["k"] = r.Lent.Token, r.Lent.Lender, r.Lent.Keys[0]
 	}
 	return r
 }
@@ -105,7 +105,7 @@ func TestSlotLockKeepsOthersOut(t *testing.T) {
 func TestSlotCompare(t *testing.T) {
 	s := newSteppedScene(t)
 	s.do("hold write a->c", "a: SET k 2")
-	compare := wire.SlotStep{Kind: wire.SlotCompare, Digests: s.lock().Digests}
+	compare := wire.SlotStep{Kind: wire.SlotCompare, Digests: s.lock().Lent.Digests}
 	if !s.ask(s.b, compare).Done || s.ask(s.c, compare).Done {
 		t.Error("only b has the lent row")
 	}

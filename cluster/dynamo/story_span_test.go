@@ -86,7 +86,8 @@ func (t *storySpan) evaluate(a *actor, step *wire.Step, commands string) error {
 	if err != nil {
 		return err
 	}
-	assembly := NewAssembly(a.p.en.Opts, op, true, quorum.Choice{Level: quorum.Quorum})
+	assembly := new(Assembly)
+	assembly.Init(a.p.en.Opts, op, true, quorum.Choice{Level: quorum.Quorum})
 	view, latest := assembly.Begin(len(op.reads.Keys)), object.HLC(0)
 	for i, ref := range op.reads.Keys {
 		k := &view.Keys[i]

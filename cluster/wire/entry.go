@@ -2,6 +2,7 @@ package wire
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/codec"
@@ -84,19 +85,36 @@ func (s *sizer) entry(e *Entry) {
 	s.record(e.Record)
 }
 
-func (r *reader) entry() *Entry {
-	e := &Entry{Stamp: r.stamp(), Last: object.HLC(r.Uint64())}
-	slot := r.Uint16()
-	e.Slot = object.Slot(slot &^ (entrySpans | slotRecorded))
-	if slot&entrySpans != 0 {
-		e.Span = r.span()
+// NewSpanEntry returns an empty entry with a Span, and with room for one key and one row. Most such entries need no further memory.
+func NewSpanEntry() *Entry {
+	m := new(struct {
+		Entry
+		span Span
+		key  [1]object.KeyRef
+		row  [1]Row
+	})
+	m.Span, m.Keys, m.Rows = &m.span, m.key[:0], m.row[:0]
+	return &m.Entry
+}
+
+func (r *reader) entry() (e *Entry) {
+	stamp, last, slot := r.stamp(), object.HLC(r.Uint64()), r.Uint16()
+	var row *[1]Row
+	if slot&entrySpans == 0 {
+		e = new(Entry)
+	} else {
+		e = NewSpanEntry()
+		row = (*[1]Row)(e.Rows[:1])
+		r.span(e.Span)
 	}
+	e.Stamp, e.Last, e.Slot = stamp, last, object.Slot(slot&^(entrySpans|slotRecorded))
 	e.Commit = r.commit()
-	e.Keys = sliceOf[object.KeyRef](r.Count(2, MaxKeys))
+	keys := r.Count(2, MaxKeys)
+	e.Keys = slices.Grow(e.Keys, keys)[:keys]
 	for i := range e.Keys {
 		e.Keys[i] = object.KeyRef{DB: r.database(), Name: r.Bytes()}
 	}
-	e.Rows, e.Record = r.rows(nil), r.record(slot)
+	e.Rows, e.Record = r.rows(row), r.record(slot)
 	return e
 }
 

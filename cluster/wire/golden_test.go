@@ -74,7 +74,7 @@ func samples() []sample {
 		{"multi-step with votes", &MultiStep{Header: sampleHead, Attempt: sampleStamp(0), Delay: 4, Last: true, Steps: sampleVoteSteps()}},
 		{"multi-step reply with a vote", &MultiStepReply{Header: reply, Results: []SlotResult{{Done: true, Crowded: true, Carried: sampleVoteSteps()[2].Carried}}}},
 		{"multi-step reply", &MultiStepReply{Header: reply, Results: []SlotResult{
-			{Done: true, First: true, Token: 4, Lender: sampleStamp(2), Disowned: 6, Keys: [][]byte{[]byte("lent")}, Digests: []uint64{7}}, {Done: true}, {},
+			{Done: true, First: true, Lent: &Lent{Token: 4, Lender: sampleStamp(2), Disowned: 6, Keys: [][]byte{[]byte("lent")}, Digests: []uint64{7}}}, {Done: true}, {},
 		}}},
 		{"read with a sum", &Read{Header: sampleHead, Slot: 5, Keys: []KeyRead{{Ref: object.KeyRef{Name: name}, Sum: 7, Witness: []byte("\x01f")}}}},
 		{"read reply, dissents", &ReadReply{Header: reply, Same: []byte{3}, Dissents: []Dissent{{Witness: []byte("\x01f")}, {Key: 1, Empty: true}}}},

@@ -90,7 +90,7 @@ func (r *reader) digests(n int) []uint64 {
 	return digests
 }
 
-// MultiStepReply answers a MultiStep. With StatusOK it has one result for each step, and the rows that these have read or stored are durable.
+// MultiStepReply answers a MultiStep. With StatusOK it has one result for each step, and the rows are durable that these await: see AwaitsRows.
 type MultiStepReply struct {
 	Header
 	Status  Status
@@ -102,21 +102,49 @@ type SlotResult struct {
 	Done bool
 	// Crowded, of SlotLock, says that many transactions use the register. They should share its rounds, and send no SlotPropose.
 	Crowded bool
+	First   bool // of SlotLock and SlotOverwrite, as in StepReply
 
-	// Of SlotLock and SlotOverwrite, as in StepReply:
-	First    bool
-	Token    uint64
-	Lender   object.Stamp
-	Disowned object.HLC
-	Keys     [][]byte
-	Digests  []uint64 // by key; zeros after SlotOverwrite
-
+	Lent    *Lent    // of SlotLock and SlotOverwrite
 	Carried *Carried // of SlotCheck and SlotPropose
 }
 
-// Loan returns the result of a SlotLock as the reply to a StepLock.
+// Lent is the keys that a step has locked. The fields are those of StepReply.
+type Lent struct {
+	Token    uint64
+	Lender   object.Stamp
+	Disowned object.HLC
+	Keys     [][]byte // at least one
+	Digests  []uint64 // by key; zeros after SlotOverwrite
+}
+
+// NewLent returns a Lent with so many empty keys and digests.
+func NewLent(keys int) *Lent {
+	if keys > 1 {
+		return &Lent{Keys: make([][]byte, keys), Digests: make([]uint64, keys)}
+	}
+	one := new(struct {
+		Lent
+		key    [1][]byte
+		digest [1]uint64
+	})
+	one.Keys, one.Digests = one.key[:], one.digest[:]
+	return &one.Lent
+}
+
+// Loan returns the result of a SlotLock as the reply to a StepLock. It has no keys if the result has none.
 func (r *SlotResult) Loan() StepReply {
-	return StepReply{Verdict: VerdictDone, First: r.First, Token: r.Token, Lender: r.Lender, Disowned: r.Disowned, Keys: r.Keys}
+	l := r.Lent
+	if l == nil {
+		return StepReply{Verdict: VerdictDone}
+	}
+	return StepReply{Verdict: VerdictDone, First: r.First, Token: l.Token, Lender: l.Lender, Disowned: l.Disowned, Keys: l.Keys}
+}
+
+func (r *SlotResult) keys() [][]byte {
+	if r.Lent == nil {
+		return nil
+	}
+	return r.Lent.Keys
 }
 
 // Kind returns KindMultiStepReply.
@@ -126,7 +154,7 @@ func (m *MultiStepReply) bodySize() (s sizer) {
 	s.bound(len(m.Results), object.SlotCount)
 	s.add(1 + uvarintLen(len(m.Results)))
 	for i := range m.Results {
-		keys := m.Results[i].Keys
+		keys := m.Results[i].keys()
 		s.bound(len(keys), MaxKeys)
 		s.add(1 + uvarintLen(len(keys)))
 		if c := m.Results[i].Carried; c != nil {
@@ -150,13 +178,14 @@ func (m *MultiStepReply) appendBody(dst []byte) []byte {
 		if r.Carried != nil {
 			dst = appendCarried(dst, r.Carried)
 		}
-		dst = binary.AppendUvarint(dst, uint64(len(r.Keys)))
-		if len(r.Keys) == 0 {
+		dst = binary.AppendUvarint(dst, uint64(len(r.keys())))
+		l := r.Lent
+		if l == nil {
 			continue
 		}
-		dst = binary.BigEndian.AppendUint64(appendStamp(binary.BigEndian.AppendUint64(dst, r.Token), r.Lender), uint64(r.Disowned))
-		dst = appendDigests(dst, r.Digests)
-		for _, k := range r.Keys {
+		dst = binary.BigEndian.AppendUint64(appendStamp(binary.BigEndian.AppendUint64(dst, l.Token), l.Lender), uint64(l.Disowned))
+		dst = appendDigests(dst, l.Digests)
+		for _, k := range l.Keys {
 			dst = appendBytes(dst, k)
 		}
 	}
@@ -172,16 +201,24 @@ func decodeMultiStepReply(r reader, h Header) (Message, error) {
 		if f&8 != 0 {
 			result.Carried = r.carried()
 		}
-		result.Done, result.First, result.Crowded, result.Keys = f&1 != 0, f&2 != 0, f&4 != 0, sliceOf[[]byte](r.Count(minKey, MaxKeys))
-		if len(result.Keys) == 0 {
-			continue
-		}
-		result.Token, result.Lender, result.Disowned, result.Digests = r.Uint64(), r.stamp(), object.HLC(r.Uint64()), r.digests(len(result.Keys))
-		for j := range result.Keys {
-			result.Keys[j] = r.Bytes()
+		result.Done, result.First, result.Crowded = f&1 != 0, f&2 != 0, f&4 != 0
+		if keys := r.Count(minKey, MaxKeys); keys > 0 {
+			result.Lent = r.lent(keys)
 		}
 	}
 	return m, r.End()
+}
+
+func (r *reader) lent(keys int) *Lent {
+	l := NewLent(keys)
+	l.Token, l.Lender, l.Disowned = r.Uint64(), r.stamp(), object.HLC(r.Uint64())
+	for i := range l.Digests {
+		l.Digests[i] = r.Uint64()
+	}
+	for i := range l.Keys {
+		l.Keys[i] = r.Bytes()
+	}
+	return l
 }
 
 // Home names the slot whose leader coordinates the transactions on some hot keys. The zero Home names no slot.

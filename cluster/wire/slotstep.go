@@ -32,6 +32,9 @@ const (
 // Locks reports whether a step of this kind locks keys.
 func (k SlotStepKind) Locks() bool { return k == SlotLock || k == SlotOverwrite }
 
+// AwaitsRows reports whether the result of a step counts only once the partition's rows are durable. An overwrite depends on no old row.
+func (k SlotStepKind) AwaitsRows() bool { return k != SlotOverwrite && k != SlotClock }
+
 // SlotStep is one slot of a MultiStep.
 type SlotStep struct {
 	Kind    SlotStepKind

@@ -37,13 +37,12 @@ func appendSpan(dst []byte, sp *Span) []byte {
 	return dst
 }
 
-func (r *reader) span() *Span {
-	sp := &Span{ID: r.stamp(), Prepared: r.flags(1) != 0, Home: r.slot(), Until: object.HLC(r.Uint64())}
+func (r *reader) span(sp *Span) {
+	*sp = Span{ID: r.stamp(), Prepared: r.flags(1) != 0, Home: r.slot(), Until: object.HLC(r.Uint64())}
 	sp.Others = sliceOf[object.Slot](r.Count(2, object.SlotCount))
 	for i := range sp.Others {
 		sp.Others[i] = r.slot()
 	}
-	return sp
 }
 
 // StepKind says what a Step asks of the primary of a slot. Values are for ever: append only.
@@ -78,14 +77,17 @@ type Step struct {
 	Last bool
 
 	// Of StepLock:
-	Age      object.Stamp // the ID of the first attempt. An older transaction takes the keys of a younger one
-	Writes   bool         // the transaction may write
-	Heads    bool         // long strings are lent only where AskedKey.Refs names them. It needs UpgradeFinished
-	Patience uint32       // ms after which anybody may take the keys
-	Lasts    uint32       // ms after which the keys are free
-	MaxBytes uint32       // of the reply
-	Keys     []AskedKey
-	Home     Home // of a batch on hot keys
+	Age    object.Stamp // the ID of the first attempt. An older transaction takes the keys of a younger one
+	Writes bool         // the transaction may write
+	Heads  bool         // long strings are lent only where AskedKey.Refs names them. It needs UpgradeFinished
+	// Overwrites says that the keys are only replaced, and that the coordinator has the clocks of a majority. So the primary may lend its own
+	// heads without a gather. It needs UpgradeFinished.
+	Overwrites bool
+	Patience   uint32 // ms after which anybody may take the keys
+	Lasts      uint32 // ms after which the keys are free
+	MaxBytes   uint32 // of the reply
+	Keys       []AskedKey
+	Home       Home // of a batch on hot keys
 
 	// Of StepPrepare and StepCommit:
 	Delay uint32 // ms by which the decision may be late, because of the transaction's size or level
@@ -106,8 +108,8 @@ type KeyNote struct {
 	Leftovers object.Type  // as in rows.News
 }
 
-// The flags of Step.Frees and Step.Heads.
-const stepFrees, stepHeads = 8, 16
+// The flags of Step.Frees, Step.Heads and Step.Overwrites.
+const stepFrees, stepHeads, stepOverwrites = 8, 16, 32
 
 // stepMark begins the body of a step. Commands begin with their version, and flushes and barriers with other bytes after the zero.
 const stepMark = "\x00\xfe"
@@ -119,7 +121,7 @@ func IsStep(body []byte) bool {
 
 // Append appends the step.
 func (s *Step) Append(dst []byte) []byte {
-	flags := bit(s.Last, 1) | bit(s.Writes, 2) | bit(s.Frees, stepFrees) | bit(s.Heads, stepHeads)
+	flags := bit(s.Last, 1) | bit(s.Writes, 2) | bit(s.Frees, stepFrees) | bit(s.Heads, stepHeads) | bit(s.Overwrites, stepOverwrites)
 	dst = appendFlagsAndHome(append(append(dst, stepMark...), byte(s.Kind)), flags, s.Home)
 	dst = binary.BigEndian.AppendUint64(appendStamp(dst, s.ID), s.Token)
 	switch s.Kind {
@@ -142,8 +144,9 @@ func DecodeStep(body []byte) (s Step, err error) {
 	r := reader{Reader: codec.NewReader(body[len(stepMark):], ErrMalformed)}
 	s.Kind = StepKind(r.Uint8())
 	r.Require(s.Kind >= StepLock && s.Kind <= StepForget)
-	f := r.flags(3 | hasHome | stepFrees | stepHeads)
+	f := r.flags(3 | hasHome | stepFrees | stepHeads | stepOverwrites)
 	s.Home, s.Frees, s.Heads = r.home(f), f&stepFrees != 0, f&stepHeads != 0
+	s.Overwrites = f&stepOverwrites != 0
 	s.Last, s.Writes, s.ID, s.Token = f&1 != 0, f&2 != 0, r.stamp(), r.Uint64()
 	switch s.Kind {
 	case StepLock:

@@ -38,6 +38,9 @@ type Multi struct {
 func NewMulti(ops []Op, watched []Watched) *Multi {
 	t := &Multi{Ops: ops, blind: len(watched) == 0, heads: true, keeps: true, watched: watched, place: make([]int32, 0, len(ops))}
 	t.init()
+	if len(ops) > 2 { // such a transaction usually has a key for each command
+		t.union.Keys, t.touched = make([]object.KeyRef, 0, len(ops)), make([]touched, 0, len(ops))
+	}
 	for _, op := range ops {
 		r, first := op.Reads(), len(t.place)
 		t.blind, t.local, t.open = t.blind && r.Blind, t.local || r.Local || notesFormerState(op), t.open || r.Open

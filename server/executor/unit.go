@@ -1,6 +1,8 @@
 package executor
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -56,6 +58,9 @@ func (tx *Transaction) units(plans []Plan) (all []*unit) {
 		u := index[slot]
 		if u == nil {
 			u = new(unit)
+			if !tx.bySlot {
+				u.grow(len(plans))
+			}
 			index[slot], all = u, append(all, u)
 		}
 		return u
@@ -78,6 +83,11 @@ func (tx *Transaction) units(plans []Plan) (all []*unit) {
 		}
 	}
 	return all
+}
+
+// grow makes room for so many operations.
+func (u *unit) grow(ops int) {
+	u.ops, u.body.commands, u.results = slices.Grow(u.ops, ops), slices.Grow(u.body.commands, ops), slices.Grow(u.results, ops)
 }
 
 func (u *unit) add(c Invocation, op command.Op, result *Result) {

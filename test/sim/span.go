@@ -246,12 +246,20 @@ func (t *task) Drop(to object.NodeID, d wire.SlotDrop) {
 func (*task) Flush() {}
 
 // Await implements span.Courier.
-func (t *task) Await(call *span.MultiCall) {
-	if sent := call.Owner.(*sentSteps); !sent.ended {
-		sent.waiter = t
-		t.wait()
+func (t *task) Await(calls []*span.MultiCall) {
+	for _, call := range calls {
+		if sent := call.Owner.(*sentSteps); !sent.ended {
+			sent.waiter = t
+			t.wait()
+		}
 	}
 }
+
+// NewCall implements span.Courier.
+func (*task) NewCall() *span.MultiCall { return new(span.MultiCall) }
+
+// Recycle implements span.Courier. The network may still repeat a message.
+func (*task) Recycle([]*span.MultiCall) {}
 
 // receiveSteps reports whether a message belongs to a multi-step, and handles it.
 func (n *node) receiveSteps(from *node, m wire.Message) bool {
@@ -287,6 +295,8 @@ func (n *node) stepSlots(m *wire.MultiStep) (results []wire.SlotResult, seen []b
 		})
 		if results[i].Done {
 			n.w.totals.slotSteps[m.Steps[i].Kind]++
+		}
+		if results[i].Done && m.Steps[i].Kind.AwaitsRows() {
 			seen = append(seen, batch{part: p, number: last})
 		}
 	}

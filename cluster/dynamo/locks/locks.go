@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/invariants"
+	"github.com/rondokv/rondo/internal/prefetch"
 )
 
 // KeyID stands for a key in the lock queue.
@@ -28,6 +29,7 @@ type Ticket struct {
 	Held    bool // it is that of a hold which has not ended
 	Blocked bool // its operation waits for nothing but the keys. A pass need not look at that operation until they are free
 	Served  bool // its transaction has used the keys, and has not failed with them
+	Blind   bool // it is that of a lock which will read no other replica
 	Weak    bool // it is that of a weak write which may still leave the queue
 }
 
@@ -51,6 +53,14 @@ func (q *Queue) Add(t *Ticket) {
 	at, _ := slices.BinarySearchFunc(q.Tickets, t.Age, func(o *Ticket, age object.Stamp) int { return o.Age.Compare(age) })
 	q.Tickets = slices.Insert(q.Tickets, at, t)
 	q.Want(t.Keys)
+}
+
+// Prefetch prefetches the lists of a short queue.
+func (q *Queue) Prefetch() {
+	prefetch.Front(q.Tickets)
+	prefetch.Front(q.passing)
+	prefetch.Front(q.Wanted.slots)
+	prefetch.Front(q.taken.slots)
 }
 
 // Want notes that a ticket needs some keys.

@@ -77,10 +77,13 @@ func (a *Acceptor) Prepare(b wire.Ballot) Change {
 }
 
 // Accept takes a version, unless its ballot is too low or a later version is there. It returns the body of the reply.
-func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) { return a.AcceptIn(new(Buffer), m) }
+func (a *Acceptor) Accept(m *wire.Accept) (*wire.Accepted, Change) {
+	reply, c := a.AcceptIn(new(Buffer), m)
+	return &reply, c
+}
 
 // AcceptIn is Accept with the change in a buffer. The slice Writes is valid until the buffer's next use, and its keys and rows until Reset.
-func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (*wire.Accepted, Change) {
+func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (wire.Accepted, Change) {
 	if invariants.Enabled {
 		defer a.assertSince(a.promised, a.version)
 	}
@@ -93,7 +96,7 @@ func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (*wire.Accepted, Change) 
 			for _, name := range m.Kept {
 				i := old.find(name)
 				if i < 0 {
-					return &wire.Accepted{Status: wire.StatusUnable, Promised: a.promised}, c
+					return wire.Accepted{Status: wire.StatusUnable, Promised: a.promised}, c
 				}
 				entries = append(entries, a.entries[i])
 			}
@@ -104,7 +107,7 @@ func (a *Acceptor) AcceptIn(b *Buffer, m *wire.Accept) (*wire.Accepted, Change) 
 		a.fenced = m.Fenced
 		c.Sync = c.Sync || m.Sync || order > 0
 	}
-	return &wire.Accepted{Promised: a.promised, Number: a.version.Number}, c
+	return wire.Accepted{Promised: a.promised, Number: a.version.Number}, c
 }
 
 // Copy takes the promise and the version of an old owner, where they are higher. A new owner does that before it copies the owner's rows.

@@ -18,8 +18,6 @@ type SpanStep struct {
 	// may have no keys. The Commit has the Replies of the members that it commits.
 	Batch   uint64
 	Replies [][]byte
-	// Overwrites marks the lock of a wire.SlotOverwrite. It loads only the heads of its keys.
-	Overwrites bool
 
 	reads object.ReadSet // of a lock
 	from  []int          // by key, and one more: where its references begin in reads.Elements
@@ -68,16 +66,12 @@ func (s *SpanStep) DecodeReads() (err error) {
 	s.reads.Keys, s.from = slices.Grow(s.reads.Keys, len(s.Keys)), make([]int, 0, len(s.Keys)+1)
 	for i, k := range s.Keys {
 		s.reads.Keys, s.from = append(s.reads.Keys, k.Ref), append(s.from, len(s.reads.Elements))
-		if s.Overwrites {
-			continue
-		}
 		s.reads.Elements = append(s.reads.Elements, object.ElementRef{Key: i, Count: true})
 		if s.reads.Elements, err = object.DecodeRefs(s.reads.Elements, i, k.Refs); err != nil {
 			return err
 		}
 	}
 	s.from = append(s.from, len(s.reads.Elements))
-	s.reads.Heads = s.Overwrites
 	return nil
 }
 
@@ -107,13 +101,16 @@ func (s *SpanStep) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 // lend encodes a key that was loaded for some references. With Heads, a long string looks as if it were detached.
 func (s *SpanStep) lend(k *object.KeyState, refs []object.ElementRef) []byte {
 	r := &k.Row
-	plain := len(r.Totals) == 0 && r.Siblings == nil
-	if s.Heads && plain && len(r.Value.Bytes) > lentBytes && !slices.ContainsFunc(refs, func(e object.ElementRef) bool { return e.IsString() }) {
+	plain, long := len(r.Totals) == 0 && r.Siblings == nil, len(r.Value.Bytes) > longAbove
+	if s.Heads && plain && long && !slices.ContainsFunc(refs, func(e object.ElementRef) bool { return e.IsString() }) {
 		defer func(loaded object.Value) { r.Value = loaded }(r.Value)
 		r.Value.Detach()
 	}
 	return object.AppendLent(object.Room(lentBytes+r.EncodedLen()), k, refs)
 }
+
+// longAbove is the length above which Heads leaves out a string.
+const longAbove = 32
 
 // About so many bytes go to a lent key beside its rows, and to a step beside its keys and its entry.
 const lentBytes, spanStepBytes = 128, 96

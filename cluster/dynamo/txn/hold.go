@@ -21,7 +21,7 @@ type hold struct {
 	id        object.Stamp
 	slot      object.Slot
 	home      wire.Home        // see wire.Step.Home
-	ticket    *locks.Ticket    // granted. Its op is the hold's token, and names no operation
+	ticket    locks.Ticket     // granted. Its op is the hold's token, and names no operation
 	losses    uint64           // permission.LossCount when it began: after a loss another primary may have written the keys
 	databases []lockedDatabase // of its keys
 
@@ -33,6 +33,10 @@ type hold struct {
 	entry   *register.Proposal // nil: none yet
 	notes   []wire.KeyNote
 	doubtAt timing.Time // of a prepared entry
+
+	// Most holds have one key, so these arrays spare them two allocations.
+	firstKey      [1]locks.KeyID
+	firstDatabase [1]lockedDatabase
 }
 
 // lockedDatabase is a database, with its tombstone at the time when a hold first locked one of its keys.
@@ -47,7 +51,8 @@ type holds struct {
 	*local.Env
 	queue  *locks.Queue
 	all    []*hold
-	owners map[locks.KeyID]*hold
+	held   int                   // the keys of all holds
+	owners map[locks.KeyID]*hold // nil until a key is looked up among many
 	unsent []unsent
 	// sweepAt is when the register is searched for decisions that their coordinators have left behind; 0: it has none.
 	sweepAt timing.Time
@@ -62,24 +67,53 @@ func (hs *holds) find(id object.Stamp, slot object.Slot) *hold {
 
 // add makes a hold without keys.
 func (hs *holds) add(id object.Stamp, slot object.Slot, age object.Stamp) *hold {
-	h := &hold{id: id, slot: slot, ticket: &locks.Ticket{Op: hs.Out.NextID(), Age: age, Granted: true, Held: true}}
+	h := &hold{id: id, slot: slot, ticket: locks.Ticket{Op: hs.Out.NextID(), Age: age, Granted: true, Held: true}}
+	h.ticket.Keys, h.databases = h.firstKey[:0], h.firstDatabase[:0]
 	hs.all = append(hs.all, h)
-	hs.queue.Add(h.ticket)
+	hs.queue.Add(&h.ticket)
 	return h
+}
+
+// searchedKeys is up to how many held keys are searched without a map.
+const searchedKeys = 16
+
+// owner returns the hold that has a key; nil if there is none. Adopted entries may share a key, which the later hold then owns.
+func (hs *holds) owner(k locks.KeyID) *hold {
+	if hs.owners == nil && hs.held > searchedKeys {
+		hs.owners = make(map[locks.KeyID]*hold, hs.held)
+		for _, h := range hs.all {
+			hs.index(h, h.ticket.Keys)
+		}
+	}
+	if hs.owners != nil {
+		return hs.owners[k]
+	}
+	for _, h := range slices.Backward(hs.all) {
+		if slices.Contains(h.ticket.Keys, k) {
+			return h
+		}
+	}
+	return nil
+}
+
+func (hs *holds) index(h *hold, keys []locks.KeyID) {
+	for _, k := range keys {
+		hs.owners[k] = h
+	}
 }
 
 // lacking returns the keys that a hold, which may be nil, does not have.
 func (hs *holds) lacking(h *hold, keys []object.KeyRef) []locks.KeyID {
-	return slices.DeleteFunc(locks.KeyIDs(hs.Opts.Secret, keys), func(k locks.KeyID) bool { return h != nil && hs.owners[k] == h })
+	return slices.DeleteFunc(locks.KeyIDs(hs.Opts.Secret, keys), func(k locks.KeyID) bool { return h != nil && hs.owner(k) == h })
 }
 
 // give adds keys to a hold.
 func (hs *holds) give(h *hold, keys []locks.KeyID) {
-	if hs.owners == nil {
-		hs.owners = make(map[locks.KeyID]*hold)
+	hs.held += len(keys)
+	if hs.owners != nil {
+		hs.index(h, keys)
 	}
 	for _, k := range keys {
-		hs.owners[k] = h
 		if db := k.Database(); !slices.ContainsFunc(h.databases, func(d lockedDatabase) bool { return d.db == db }) {
 			h.databases = append(h.databases, lockedDatabase{db, hs.Tombstones.Of(db)})
 		}
@@ -97,10 +131,11 @@ func (hs *holds) flushed(h *hold) bool {
 
 // end ends a hold, which may be nil. Its keys are free in the next pass.
 func (hs *holds) end(h *hold) {
-	if h == nil {
+	if h == nil || !h.ticket.Held {
 		return
 	}
 	h.ticket.Held = false
+	hs.held -= len(h.ticket.Keys)
 	for _, k := range h.ticket.Keys {
 		if hs.owners[k] == h {
 			delete(hs.owners, k)
@@ -144,7 +179,7 @@ func (hs *holds) wound(t *locks.Ticket) (some bool) {
 		return false
 	}
 	for _, k := range t.Keys {
-		if h := hs.owners[k]; h.givesWayTo(t) {
+		if h := hs.owner(k); h.givesWayTo(t) {
 			hs.Stats.Wounded++
 			hs.end(h)
 			some = true
@@ -155,7 +190,7 @@ func (hs *holds) wound(t *locks.Ticket) (some bool) {
 
 // mayWound reports whether wound would end a hold.
 func (hs *holds) mayWound(t *locks.Ticket) bool {
-	return len(hs.all) > 0 && slices.ContainsFunc(t.Keys, func(k locks.KeyID) bool { return hs.owners[k].givesWayTo(t) })
+	return len(hs.all) > 0 && slices.ContainsFunc(t.Keys, func(k locks.KeyID) bool { return hs.owner(k).givesWayTo(t) })
 }
 
 // givesWayTo reports whether a ticket may take the keys of a hold, which may be nil.
@@ -165,7 +200,7 @@ func (h *hold) givesWayTo(t *locks.Ticket) bool {
 
 // haveAny reports whether one of the keys is held.
 func (hs *holds) haveAny(keys []object.KeyRef) bool {
-	return len(hs.all) > 0 && slices.ContainsFunc(locks.KeyIDs(hs.Opts.Secret, keys), func(k locks.KeyID) bool { return hs.owners[k] != nil })
+	return len(hs.all) > 0 && slices.ContainsFunc(locks.KeyIDs(hs.Opts.Secret, keys), func(k locks.KeyID) bool { return hs.owner(k) != nil })
 }
 
 // endedUpTo reports whether all holds have ended that began before an id was given out.
@@ -252,7 +287,7 @@ func (hs *holds) wakeFor(h *hold) {
 // rivalOf returns wire.StepReply.Rival for the keys of a lock. It leaves out conflicts that the coordinator sees by itself.
 func (hs *holds) rivalOf(s *request.SpanStep, keys []locks.KeyID) (rival wire.Home) {
 	for _, k := range keys {
-		if h := hs.owners[k]; h != nil && (h.id.Node != s.ID.Node || h.home != s.Home) {
+		if h := hs.owner(k); h != nil && (h.id.Node != s.ID.Node || h.home != s.Home) {
 			rival = rival.Min(h.home).Min(wire.HomeAt(h.slot))
 		}
 	}

@@ -19,7 +19,7 @@ func TestHoldsOfBusyCoordinatorsLastLonger(t *testing.T) {
 		return 0
 	}}}}
 	for _, node := range []object.NodeID{busy, idle} {
-		hs.all = append(hs.all, &hold{id: object.Stamp{Node: node}, ticket: &locks.Ticket{}, yieldAt: second, endAt: 30 * second})
+		hs.all = append(hs.all, &hold{id: object.Stamp{Node: node}, ticket: locks.Ticket{Held: true}, yieldAt: second, endAt: 30 * second})
 	}
 	var lasted [3]timing.Time
 	for ; now < 2*timing.MaxBusyWait; now += second {

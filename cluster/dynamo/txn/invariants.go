@@ -25,12 +25,12 @@ func (hs *holds) assertLocks(p *register.Proposer) {
 	}
 	invariants.Assert(held == len(hs.all), "txn: the queue and the holds disagree")
 	for i, h := range hs.all {
-		invariants.Assert(h.ticket.Held && granted[h.ticket.Op] == h.ticket, "txn: the queue and the holds disagree")
+		invariants.Assert(h.ticket.Held && granted[h.ticket.Op] == &h.ticket, "txn: the queue and the holds disagree")
 		invariants.Assert(i == 0 || hs.all[i-1].ticket.Op < h.ticket.Op, "txn: the holds are out of order")
 		if h.entry != nil && h.entry.Adopted { // it may be finished already, and share a key with a later entry
 			continue
 		}
-		invariants.Assert(!slices.ContainsFunc(h.ticket.Keys, func(k locks.KeyID) bool { return hs.owners[k] != h }), "txn: a hold does not own its key")
+		invariants.Assert(!slices.ContainsFunc(h.ticket.Keys, func(k locks.KeyID) bool { return hs.owner(k) != h }), "txn: a hold does not own its key")
 		invariants.Assert(h.entry == nil || h.entry.State != register.Applied && slices.Contains(p.Proposals(), h.entry),
 			"txn: a transaction that has ended holds keys")
 	}

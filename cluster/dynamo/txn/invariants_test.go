@@ -18,7 +18,7 @@ func TestWrongLocksBreakInvariants(t *testing.T) {
 		"outlived its ballot": func(hs *holds, _ *register.Proposer) { hs.assertLocks(nil) },
 		"disagree":            func(hs *holds, _ *register.Proposer) { hs.all[0].ticket.Granted = false },
 		"out of order":        func(hs *holds, _ *register.Proposer) { slices.Reverse(hs.all) },
-		"does not own":        func(hs *holds, _ *register.Proposer) { hs.owners[0] = hs.all[1] },
+		"does not own":        func(hs *holds, _ *register.Proposer) { hs.owners = map[locks.KeyID]*hold{0: hs.all[1]} },
 		"has ended":           func(hs *holds, _ *register.Proposer) { hs.all[0].entry = &register.Proposal{} },
 		"lost its locks":      func(_ *holds, p *register.Proposer) { p.Add(new(wire.Entry), 99, 1<<20) },
 	} {

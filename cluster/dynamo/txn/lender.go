@@ -70,7 +70,7 @@ func (l *lender) dismissBehindAbandoned(now timing.Time) {
 			continue
 		}
 		l.dismiss(h.id.Node, func(t *locks.Ticket) bool {
-			return t.Op < h.ticket.Op && slices.ContainsFunc(t.Keys, func(k locks.KeyID) bool { return l.owners[k] == h })
+			return t.Op < h.ticket.Op && slices.ContainsFunc(t.Keys, func(k locks.KeyID) bool { return l.owner(k) == h })
 		})
 	}
 }
@@ -127,7 +127,7 @@ func intact(s *request.SpanStep, h *hold) bool {
 // confirm makes the answer wait until a majority has confirmed the ballot. No other leader has committed anything before the step then.
 func (l *lender) confirm(op *inflight.Op) { stateOf(op).round = l.tx.leader.proposer.Confirm() }
 
-// lock adds the keys to the hold, and gathers them like a read.
+// lock adds the keys to the hold. It gathers them like a read, unless they are only overwritten.
 func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 	s, t := op.Req.SpanStep(), &stateOf(op).ticket
 	if s.Batch != 0 && l.tx.homes.find(s.Batch, inflight.Coordinating) == nil {
@@ -154,7 +154,7 @@ func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 	t.Keys, t.Granted = nil, true
 	l.renew(now, h, s, issued)
 	s.Reply.Rival = stateOf(op).rival
-	if len(s.Keys) == 0 {
+	if len(s.Keys) == 0 || s.Overwrites && l.tx.lendOwnRows(s, op.Slot, issued, nil) {
 		return false
 	}
 	if err := l.tx.gather(now, op); err != nil {

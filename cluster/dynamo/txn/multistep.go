@@ -55,35 +55,43 @@ func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.Slot
 	if !tx.lends() || !tx.permission.Undisputed() || s.DecodeReads() != nil {
 		return declined
 	}
-	reads, x := s.Reads(), &tx.Local
-	if !tx.mayLend(s.ID, step.Slot, reads.Keys) {
+	keys := s.Reads().Keys
+	if !tx.mayLend(s.ID, step.Slot, keys) {
 		return declined
-	}
-	defer x.Release()
-	if err := tx.LoadView(x, &tx.Bufs, step.Slot, &reads, local.FromData); err != nil || !lendable(x.View.Keys, int(s.MaxBytes)) {
-		return declined // a StepLock reports the error
 	}
 	issued, ok := tx.Host.Tick(0, 1)
-	if !ok {
-		return declined
+	lent := wire.NewLent(len(keys))
+	if !ok || !tx.lendOwnRows(&s, step.Slot, issued, lent.Digests) {
+		return declined // a StepLock reports an error
 	}
-	digests := make([]uint64, len(x.View.Keys))
+	h := tx.lender.begin(&s, step.Slot)
+	tx.lender.give(h, locks.KeyIDs(tx.Opts.Secret, keys))
+	tx.lender.renew(now, h, &s, issued)
+	r := &s.Reply
+	lent.Token, lent.Lender, lent.Disowned = r.Token, r.Lender, r.Disowned
+	copy(lent.Keys, r.Keys)
+	return wire.SlotResult{Done: true, Crowded: tx.crowded(), First: r.First, Lent: lent}
+}
+
+// lendOwnRows puts this node's rows into the reply of a lock, and reports whether they may stand for a gather. It fills the digests of the
+// keys, unless the lock overwrites them.
+func (tx *Transactions) lendOwnRows(s *request.SpanStep, slot object.Slot, issued object.HLC, digests []uint64) bool {
+	reads, x := s.Reads(), &tx.Local
+	if s.Overwrites {
+		reads = object.ReadSet{Keys: reads.Keys, Heads: true}
+	}
+	defer x.Release()
+	if err := tx.LoadView(x, &tx.Bufs, slot, &reads, local.FromData); err != nil || !lendable(x.View.Keys, int(s.MaxBytes)) {
+		return false
+	}
 	for i := range x.View.Keys {
 		if !s.Overwrites {
 			digests[i] = x.View.Keys[i].Digest(tx.Opts.Secret)
 		}
 		x.View.Keys[i].Look(issued)
 	}
-	if s.Eval(nil, &x.View, nil); s.Reply.Verdict != wire.VerdictDone {
-		return declined
-	}
-	h := tx.lender.begin(&s, step.Slot)
-	tx.lender.give(h, locks.KeyIDs(tx.Opts.Secret, reads.Keys))
-	tx.lender.renew(now, h, &s, issued)
-	r := &s.Reply
-	return wire.SlotResult{
-		Done: true, Crowded: tx.crowded(), First: r.First, Token: r.Token, Lender: r.Lender, Disowned: r.Disowned, Keys: r.Keys, Digests: digests,
-	}
+	s.Eval(nil, &x.View, nil)
+	return s.Reply.Verdict == wire.VerdictDone
 }
 
 // lendable reports whether equal summaries at a follower are enough for some keys, and whether their rows have at most so many bytes.
@@ -127,7 +135,7 @@ func (tx *Transactions) ApplySpan(now timing.Time, id object.Stamp, slot object.
 	l.end(h)
 	u := unsent{e, now + doubtAfter}
 	// A transaction that has waited would otherwise read followers that the coordinator's message has not reached yet.
-	if slices.ContainsFunc(tx.queue.Tickets, func(t *locks.Ticket) bool { return t.Blocked }) {
+	if slices.ContainsFunc(tx.queue.Tickets, func(t *locks.Ticket) bool { return t.Blocked && !t.Blind }) {
 		u.sendAt = now
 	}
 	l.unsent = append(l.unsent, u)
@@ -139,11 +147,9 @@ func (tx *Transactions) ApplySpan(now timing.Time, id object.Stamp, slot object.
 func (v *Voter) ApplySpan(id object.Stamp, s *wire.SlotStep) bool {
 	e := s.Entry
 	if e == nil {
-		i := slices.IndexFunc(v.Entries(), func(e *wire.Entry) bool { return e.Slot == s.Slot && e.Span != nil && e.Span.ID == id })
-		if i < 0 {
+		if e = v.SpanEntry(id, s.Slot); e == nil {
 			return false
 		}
-		e = v.Entries()[i]
 	} else if v.en.OutdatedRows(e.Stamp.HLC) { // the coordinator may have stood still since before a purge
 		return false
 	}
@@ -152,6 +158,14 @@ func (v *Voter) ApplySpan(id object.Stamp, s *wire.SlotStep) bool {
 	}
 	v.Applied(e.Stamp, &e.Commit)
 	return true
+}
+
+// SpanEntry returns the accepted entry of a slot in a transaction over several slots; nil if there is none.
+func (v *Voter) SpanEntry(id object.Stamp, slot object.Slot) *wire.Entry {
+	if i := slices.IndexFunc(v.Entries(), func(e *wire.Entry) bool { return e.Slot == slot && e.Span != nil && e.Span.ID == id }); i >= 0 {
+		return v.Entries()[i]
+	}
+	return nil
 }
 
 // DropStored is wire.SlotDrop. tx may be nil.
@@ -168,6 +182,9 @@ func (tx *Transactions) DropStored(now timing.Time, id object.Stamp, slot object
 	if i := l.findUnsent(e); i >= 0 {
 		l.unsent, e.Spread, tx.Agenda.Stale = slices.Delete(l.unsent, i, i+1), true, true
 		tx.leader.drop(now, e.Stamp)
+	}
+	if !slices.ContainsFunc(tx.Proposals(), func(e *register.Proposal) bool { return isDecision(e.Entry) }) {
+		l.sweepAt = 0
 	}
 	if len(tx.queue.Tickets) > 0 {
 		tx.Kick() // a Barrier may wait, or a transaction for the keys

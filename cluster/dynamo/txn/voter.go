@@ -155,7 +155,7 @@ func (v *Voter) ReceiveAccept(now timing.Time, from object.NodeID, m *wire.Accep
 	case v.en.OutdatedRows(m.HLC):
 		out.Reject(from, m, wire.StatusExpired)
 	default:
-		reply := v.accept(now, m)
+		reply := new(v.accept(now, m))
 		reply.Header = out.Reply(&m.Header)
 		if !v.decides(m, reply) {
 			out.SendDurable(from, reply)
@@ -182,7 +182,7 @@ func (v *Voter) VoteRefused() {
 	v.en.Out.Reject(u.ReplyTo, u.Vote, wire.StatusFull)
 }
 
-func (v *Voter) accept(now timing.Time, m *wire.Accept) *wire.Accepted {
+func (v *Voter) accept(now timing.Time, m *wire.Accept) wire.Accepted {
 	reply, change := v.need().AcceptIn(&v.en.Heads, m)
 	v.store(change)
 	if len(change.Writes) > 0 {

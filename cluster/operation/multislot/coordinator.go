@@ -55,6 +55,7 @@ type Coordinator struct {
 	o      Options
 	host   host
 	doubts doubts
+	idle   sync.Pool // of empty *dynamo.Assembly
 
 	runs, retries atomic.Uint64
 
@@ -85,7 +86,15 @@ func (c *Coordinator) withDirectory(fn func(*home.Directory)) {
 // transact runs a transaction with this node as its coordinator.
 func (c *Coordinator) transact(t *span.Transaction) error {
 	t.Options, t.Timeout, t.Detach = c.o.Core, c.host.View.Timeout, c.host.detach
+	assembly, ok := c.idle.Get().(*dynamo.Assembly)
+	if !ok {
+		assembly = new(dynamo.Assembly)
+	}
+	t.Assembly = assembly
 	err := t.Run(&c.host)
+	t.Assembly = nil
+	assembly.Empty()
+	c.idle.Put(assembly)
 	if !errors.Is(err, home.ErrHot) { // its batch is counted
 		c.runs.Add(1)
 		c.retries.Add(uint64(t.Attempts - 1))

@@ -1,6 +1,7 @@
 package multislot
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -17,11 +18,12 @@ import (
 // Courier carries the multi-steps of this node's transactions, each on its coordinator's goroutine.
 type Courier struct {
 	Replicas
-	idle sync.Pool // of *sentSteps
+	idleCalls   sync.Pool // of *span.MultiCall
+	idleLatches sync.Pool // of *view.Latch
 
 	mu      sync.Mutex
 	last    uint64 // the ID of the latest message
-	waiting map[uint64]*sentSteps
+	waiting map[uint64]*span.MultiCall
 	drops   map[object.NodeID][]wire.SlotDrop // that wait for a message
 	flushes bool                              // a timer will send them
 }
@@ -30,22 +32,16 @@ type Courier struct {
 type sentSteps struct {
 	deadline timing.Time
 	seen     []Batch // of this node
-
-	// Of a peer:
-	results []wire.SlotResult // guarded by Courier.mu
-	replied *view.Latch       // expects an event while Courier.waiting has the steps
+	// replied expects an event for the peer's reply; nil unless Await waits for it. Courier.mu guards it, and the Results of a waiting call.
+	replied *view.Latch
 }
 
-const (
-	// lookAgainAfter is how often a call that waits for a peer checks that the peer is neither down nor overdue.
-	lookAgainAfter = 10 * timing.Millisecond
-	// Drops get a message of their own after maxDropWait, or when so many wait for one node.
-	maxDropWait, maxWaitingDrops = 20 * time.Millisecond, 256
-)
+// Drops get a message of their own after maxDropWait, or when so many wait for one node.
+const maxDropWait, maxWaitingDrops = 20 * time.Millisecond, 256
 
 // NewCourier returns the courier of a node.
 func NewCourier(replicas Replicas) *Courier {
-	return &Courier{Replicas: replicas, waiting: make(map[uint64]*sentSteps), drops: make(map[object.NodeID][]wire.SlotDrop)}
+	return &Courier{Replicas: replicas, waiting: make(map[uint64]*span.MultiCall), drops: make(map[object.NodeID][]wire.SlotDrop)}
 }
 
 // Ring implements span.Courier.
@@ -57,22 +53,35 @@ func (c *Courier) Healthy(id object.NodeID) bool {
 	return v.SicknessOf(id) == sickness.Healthy && (id == v.ID || v.Reachable(id) && !c.Links.Crowded(id))
 }
 
+// NewCall implements span.Courier.
+func (c *Courier) NewCall() *span.MultiCall {
+	if call, ok := c.idleCalls.Get().(*span.MultiCall); ok {
+		return call
+	}
+	return &span.MultiCall{Owner: new(sentSteps)}
+}
+
+// Recycle implements span.Courier. A message without a reply may still be in the queue of its link.
+func (c *Courier) Recycle(calls []*span.MultiCall) {
+	for _, call := range calls {
+		if call.Results != nil {
+			call.Reset()
+			c.idleCalls.Put(call)
+		}
+	}
+}
+
 // Send implements span.Courier.
 func (c *Courier) Send(call *span.MultiCall) {
-	m := &call.Message
-	sent, ok := c.idle.Get().(*sentSteps)
-	if !ok {
-		sent = &sentSteps{replied: view.NewLatch()}
-	}
-	call.Owner, sent.deadline = sent, c.Deadline(&m.Header)
+	m, sent := &call.Message, call.Owner.(*sentSteps)
+	sent.deadline = c.Deadline(&m.Header)
 	if call.To == c.View.ID {
 		call.Results, sent.seen = c.Local.Step(m, sent.deadline, sent.seen[:0])
 		return
 	}
-	sent.replied.Expect()
 	c.mu.Lock()
 	c.last++
-	m.ID, m.Drops, c.waiting[c.last] = c.last, c.drops[call.To], sent
+	m.ID, m.Drops, c.waiting[c.last] = c.last, c.drops[call.To], call
 	delete(c.drops, call.To)
 	c.mu.Unlock()
 	if taken := c.Links.Send(call.To, m); !taken {
@@ -83,7 +92,7 @@ func (c *Courier) Send(call *span.MultiCall) {
 // Drop implements span.Courier.
 func (c *Courier) Drop(to object.NodeID, d wire.SlotDrop) {
 	if to == c.View.ID {
-		c.Local.Drop(d)
+		c.Local.Drop([]wire.SlotDrop{d})
 		return
 	}
 	c.mu.Lock()
@@ -118,32 +127,67 @@ func (c *Courier) Flush() {
 	}
 }
 
-// Await implements span.Courier.
-func (c *Courier) Await(call *span.MultiCall) {
-	sent := call.Owner.(*sentSteps)
-	call.Owner = nil
-	defer c.idle.Put(sent)
-	if call.To == c.View.ID {
-		if durable := c.Local.AwaitDurable(sent.seen, sent.deadline); !durable {
+// Await implements span.Courier. The last reply wakes the goroutine, and no earlier reply does.
+func (c *Courier) Await(calls []*span.MultiCall) {
+	replied, ok := c.idleLatches.Get().(*view.Latch)
+	if !ok {
+		replied = view.NewLatch()
+	}
+	for until := c.expect(calls, replied); until != 0; until = c.expect(calls, replied) {
+		if all := replied.Wait(until, c.View.Time); all {
+			break
+		}
+	}
+	c.idleLatches.Put(replied)
+	for _, call := range calls {
+		if sent := call.Owner.(*sentSteps); call.To == c.View.ID && !c.Local.AwaitDurable(sent.seen, sent.deadline) {
 			call.Results = nil
 		}
-		return
 	}
-	c.awaitReply(call.To, sent)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.waiting[call.Message.ID] != nil {
-		delete(c.waiting, call.Message.ID)
-		sent.replied.Cancel()
-	}
-	call.Results, sent.results = sent.results, nil // a reply that has waited for this goroutine is not late
 }
 
-func (c *Courier) awaitReply(from object.NodeID, sent *sentSteps) {
-	v := c.View
-	for now := v.Time(); now < sent.deadline && v.Awaited(from); now = v.Time() {
-		if replied := sent.replied.Wait(min(sent.deadline, now+lookAgainAfter), v.Time); replied {
-			return
+// expect makes a latch expect the missing replies, and gives up the replies that are late. A reply that has already arrived is not late.
+// It returns the earliest deadline; 0 if no reply is missing.
+func (c *Courier) expect(calls []*span.MultiCall, replied *view.Latch) (until timing.Time) {
+	now := c.View.Time()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, call := range calls {
+		if c.waiting[call.Message.ID] != call {
+			continue
+		}
+		sent := call.Owner.(*sentSteps)
+		if now >= sent.deadline || !c.View.Awaited(call.To) {
+			c.endLocked(call, nil)
+			continue
+		}
+		if sent.replied == nil {
+			sent.replied = replied
+			replied.Expect()
+		}
+		until = min(cmp.Or(until, sent.deadline), sent.deadline)
+	}
+	return until
+}
+
+// endLocked ends a waiting call, which its goroutine may then use again.
+func (c *Courier) endLocked(call *span.MultiCall, results []wire.SlotResult) {
+	delete(c.waiting, call.Message.ID)
+	sent := call.Owner.(*sentSteps)
+	replied := sent.replied
+	call.Results, sent.replied = results, nil
+	if replied != nil {
+		replied.Arrive()
+	}
+}
+
+// GiveUp ends the calls that wait for a peer which is down or overdue. It does not wait.
+func (c *Courier) GiveUp(peer object.NodeID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, call := range c.waiting {
+		if call.To == peer {
+			c.endLocked(call, nil)
 		}
 	}
 }
@@ -159,9 +203,7 @@ func (c *Courier) Receive(m *wire.MultiStepReply) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if sent := c.waiting[m.ID]; sent != nil {
-		delete(c.waiting, m.ID)
-		sent.results = m.Results
-		sent.replied.Arrive()
+	if call := c.waiting[m.ID]; call != nil {
+		c.endLocked(call, m.Results)
 	}
 }

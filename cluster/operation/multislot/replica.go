@@ -27,8 +27,8 @@ type Replica interface {
 	Read(m *wire.MultiRead) (slots []wire.SlotReply, seen []Batch)
 	// Step returns the results of a request, and appends the batches that must be durable before they count.
 	Step(m *wire.MultiStep, deadline timing.Time, seen []Batch) ([]wire.SlotResult, []Batch)
-	// Drop is dynamo.Partition.DropSlot.
-	Drop(d wire.SlotDrop)
+	// Drop is dynamo.Partition.DropSlot for each drop.
+	Drop([]wire.SlotDrop)
 	// AwaitDurable reports whether batches become durable by a deadline.
 	AwaitDurable(seen []Batch, deadline timing.Time) bool
 }
@@ -37,6 +37,7 @@ type Replica interface {
 type Batch struct {
 	Partition int
 	Number    uint64
+	Syncs     bool // it waits for a sync; only Step sets this
 }
 
 // Deadline returns until when the sender of a request waits, if the request arrives now.

@@ -27,7 +27,11 @@ type attempt struct {
 }
 
 func newAttempt(t *Transaction, h Host, began timing.Time, d request.Discoverer) *attempt {
-	a := &attempt{Transaction: t, loans: loans{t: t, host: h, began: began}, assembly: dynamo.NewAssembly(t.Options, t.Op, t.Write, t.level())}
+	a := &attempt{Transaction: t, loans: loans{t: t, host: h, began: began}, assembly: t.Assembly}
+	if a.assembly == nil || t.Attempts > 1 {
+		a.assembly = new(dynamo.Assembly)
+	}
+	a.assembly.Init(t.Options, t.Op, t.Write, t.level())
 	a.discovery.enabled = d != nil
 	if d != nil && d.Programs() > 0 {
 		a.ends = listEnds(d.Programs() + 1)

@@ -43,8 +43,15 @@ func (c *committer) carry(calls []*Call) (left []*Call) {
 	}
 	s.template.Delay, s.template.Last = calls[0].Step.Delay, calls[0].Step.Last
 	x := exchange{stepper: s, calls: calls, patience: votePatience, followerPatience: votePatience}
-	x.atPrimary = func(call *Call, w wave) wire.SlotStep {
-		step := wire.SlotStep{Kind: wire.SlotCheck, Slot: call.Slot, Token: call.Step.Token, Peer: s.follower(call.Slot, w)}
+	var voters []object.NodeID // for the peers' slots. They vote in a later wave, which needs a message for each of them
+	x.atPrimary = func(call *Call, peers wave) wire.SlotStep {
+		step := wire.SlotStep{Kind: wire.SlotCheck, Slot: call.Slot, Token: call.Step.Token}
+		if s.primary(call.Slot) == s.self {
+			step.Peer = s.follower(call.Slot, peers.has)
+		} else {
+			step.Peer = s.follower(call.Slot, func(id object.NodeID) bool { return slices.Contains(voters, id) })
+			voters = append(voters, step.Peer)
+		}
 		if e := call.Step.Entry; e != nil {
 			step.Kind, step.Entry, step.Notes = wire.SlotPropose, e, call.Step.Notes
 		}
@@ -113,7 +120,6 @@ func (c *committer) applyInWindows(f *finisher) {
 // are overwritten.
 func (c *committer) applyTogether(f *finisher, writers []*part) *applier {
 	a := &applier{stepper: c.stepper, home: c.writers[0].together, slots: make([]preparedSlot, 0, len(writers))}
-	a.room = len(writers)
 	for _, p := range writers {
 		switch slot := (preparedSlot{slot: p.slot, enough: true}); {
 		case p.slot == f.home && p.voter == 0: // its leader has counted the votes, and sent the rows
@@ -149,6 +155,7 @@ func (a *applier) drop(c Courier, f *finisher) (missed []preparedSlot) {
 	a.await(c, a.sent)
 	stored := make([]int, len(a.slots))
 	a.sent.eachDone(func(call *MultiCall, i int) { stored[call.items[i]]++ })
+	c.Recycle(a.sent)
 	for i, p := range a.slots {
 		if stored[i] < len(a.replicas(p.slot)) {
 			missed = append(missed, p)

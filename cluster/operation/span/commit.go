@@ -96,9 +96,10 @@ func (c *committer) makeEntries(keys []object.KeyRef, written []bool) error {
 	c.steps = make([]*Call, 0, len(c.writers))
 	sync := c.assembly.NeedsSync()
 	for i, p := range c.writers {
-		e := &wire.Entry{Stamp: c.stamp.Tick(i), Last: c.stamp.Tick(c.ticks - 1).HLC, Slot: p.slot}
-		e.Sync = sync
-		e.Linear, e.Span = c.WriteLevel.Level == quorum.Linear, &wire.Span{ID: c.id, Prepared: true, Home: c.writers[0].slot}
+		e := wire.NewSpanEntry()
+		e.Stamp, e.Last, e.Slot = c.stamp.Tick(i), c.stamp.Tick(c.ticks-1).HLC, p.slot
+		e.Sync, e.Linear = sync, c.WriteLevel.Level == quorum.Linear
+		*e.Span = wire.Span{ID: c.id, Prepared: true, Home: c.writers[0].slot}
 		call := p.newCall(c.WriteLevel, wire.Step{Kind: wire.StepPrepare, ID: c.id, Token: p.token, Delay: delay, Frees: frees, Entry: e})
 		c.steps, p.step = append(c.steps, call), &call.Step.Step
 	}

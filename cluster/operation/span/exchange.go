@@ -33,7 +33,6 @@ func (o outcome) agreed() bool { return o.result != nil && o.follower != 0 }
 // run returns the outcomes by call.
 func (x *exchange) run(c Courier, h Host) []outcome {
 	var own, peers, last wave
-	x.room = (2*len(x.calls) + 2) / maxMultiReplicas // each slot has steps at two replicas
 	for i, call := range x.calls {
 		if to := x.primary(call.Slot); to != x.self {
 			x.add(&peers, to, x.atPrimary(call, nil), i)
@@ -62,6 +61,7 @@ func (x *exchange) run(c Courier, h Host) []outcome {
 				o.result = &call.Results[i]
 			}
 		})
+		c.Recycle(w)
 	}
 	countAgreed(h, x.calls, outcomes)
 	return outcomes

@@ -53,6 +53,12 @@ type part struct {
 	// Of the evaluation that counts:
 	touched, changed bool
 	step             *wire.Step // its Prepare or Commit
+
+	// Most slots have one key, and get one lock. This memory spares them four allocations.
+	firstCall Call
+	firstKey  [1]wire.AskedKey
+	firstWant [1]*want
+	firstLoan loan
 }
 
 func (p *part) newCall(level quorum.Choice, step wire.Step) *Call {
@@ -240,13 +246,15 @@ func (ls *loans) askLikely(calls []*Call, wants []want, likely []object.KeyRef, 
 
 // partOf returns the part of a slot, with a lock that is being put together. It adds that lock to calls if it is new.
 func (ls *loans) partOf(calls []*Call, slot object.Slot) (*part, []*Call) {
+	var keys []wire.AskedKey
 	p := ls.bySlot[slot]
 	if p == nil {
 		p = &part{slot: slot, first: true}
 		ls.bySlot[slot], ls.parts = p, append(ls.parts, p)
+		p.spare, p.waiting, keys = &p.firstCall, p.firstWant[:0], p.firstKey[:0]
 	}
 	if p.call == nil {
-		p.call = newCall(slot, ls.t.lockLevel(), wire.Step{Kind: wire.StepLock, ID: ls.id, Token: p.token})
+		p.call = p.newCall(ls.t.lockLevel(), wire.Step{Kind: wire.StepLock, ID: ls.id, Token: p.token, Keys: keys})
 		calls = append(calls, p.call)
 	}
 	return p, calls
@@ -316,7 +324,12 @@ func (ls *loans) take(c *Call) error {
 		if old := ls.keys[name]; old != nil {
 			ls.bytes -= len(old.bytes)
 		}
-		ls.keys[name] = &loan{part: p, lender: reply.Lender, disowned: reply.Disowned, asked: w.asked, bytes: reply.Keys[i], sampled: w.sampled, text: w.text, ends: w.ends}
+		l := &p.firstLoan
+		if l.part != nil {
+			l = new(loan)
+		}
+		ls.keys[name] = l
+		*l = loan{part: p, lender: reply.Lender, disowned: reply.Disowned, asked: w.asked, bytes: reply.Keys[i], sampled: w.sampled, text: w.text, ends: w.ends}
 		ls.bytes += len(reply.Keys[i])
 	}
 	return ls.checkBytes()

@@ -27,11 +27,14 @@ type Courier interface {
 	Ring() *ring.Ring
 	// Healthy reports whether a node, which may be this one, is reachable and neither sick nor overloaded.
 	Healthy(object.NodeID) bool
+	// NewCall returns an empty call. Recycle may use the memory of awaited calls again, except for their Results.
+	NewCall() *MultiCall
+	Recycle([]*MultiCall)
 	// Send sets the ID of the message, and sends it. If it is for this node, Send does the steps and sets the Results.
 	Send(*MultiCall)
-	// Await returns once the Results are set and their rows are durable. After the Budget of the message, it sets them to nil instead. It is
-	// called once for each call, perhaps on the Host that Detach passes. This node's clock has observed the reply by then.
-	Await(*MultiCall)
+	// Await returns once the Results of the calls are set and their rows are durable. After the Budget of a message, its Results are nil instead.
+	// It is called once for each call, perhaps on the Host that Detach passes. This node's clock has observed the replies by then.
+	Await([]*MultiCall)
 	// Drop sends a drop to a node, which may be this one. The drop may wait briefly for another message, and may be lost.
 	Drop(to object.NodeID, d wire.SlotDrop)
 	// Flush sends the drops that wait.
@@ -48,6 +51,12 @@ type MultiCall struct {
 	items []int // by step: the index of its slot in the list that the wave was made for
 }
 
+// Reset empties a call, and keeps the memory of its steps. REQUIRES: no link has its message any more.
+func (c *MultiCall) Reset() {
+	clear(c.Message.Steps)
+	*c = MultiCall{Message: wire.MultiStep{Steps: c.Message.Steps[:0]}, Owner: c.Owner, items: c.items[:0]}
+}
+
 const (
 	// maxMultiReplicas is the most replicas of which the primary and one follower are a majority.
 	maxMultiReplicas = 3
@@ -61,11 +70,11 @@ const (
 
 // stepper makes the multi-steps of one attempt, by one ring.
 type stepper struct {
+	courier  Courier
 	ring     *ring.Ring
 	self     object.NodeID
 	template wire.MultiStep
 	healthy  []ring.NodeID // as far as the Courier was asked
-	room     int           // how many steps a new call will probably get
 	// silent says that a node has not answered. The attempt continues with Calls, or each window could wait for that node again.
 	silent bool
 }
@@ -78,7 +87,7 @@ func newStepper(t *Transaction, id object.Stamp) *stepper {
 	}
 	budget := max(min(t.Timeout/2, multiPatience)/timing.Millisecond, 1)
 	head := wire.Header{Epoch: uint64(r.Epoch()), Asker: t.Options.Inc, Budget: uint32(budget)}
-	return &stepper{ring: r, self: t.Options.ID, template: wire.MultiStep{Header: head, Attempt: id}}
+	return &stepper{courier: t.courier, ring: r, self: t.Options.ID, template: wire.MultiStep{Header: head, Attempt: id}}
 }
 
 func (s *stepper) replicas(slot object.Slot) []ring.NodeID { return s.ring.Lookup(ring.Slot(slot)) }
@@ -105,8 +114,8 @@ func (s *stepper) serves(c Courier, slot object.Slot) bool {
 	return slices.Contains(list, ring.NodeID(s.self)) || slices.ContainsFunc(list, s.near)
 }
 
-// follower chooses the follower that compares or votes: this node, else a node of this datacenter, else a node that the wave asks anyway.
-func (s *stepper) follower(slot object.Slot, w wave) object.NodeID {
+// follower chooses the follower that compares or votes: this node, else a node of this datacenter, else a node that is asked anyway.
+func (s *stepper) follower(slot object.Slot, asked func(object.NodeID) bool) object.NodeID {
 	followers := s.replicas(slot)[1:]
 	a, b := followers[int(slot)%len(followers)], followers[(int(slot)+1)%len(followers)]
 	switch {
@@ -116,7 +125,7 @@ func (s *stepper) follower(slot object.Slot, w wave) object.NodeID {
 		if s.near(b) {
 			a = b
 		}
-	case w.find(object.NodeID(b)) != nil:
+	case asked(object.NodeID(b)):
 		a = b
 	}
 	return object.NodeID(a)
@@ -132,12 +141,16 @@ func (w wave) find(to object.NodeID) *MultiCall {
 	return nil
 }
 
+func (w wave) has(to object.NodeID) bool { return w.find(to) != nil }
+
 // add adds a step for a node to a wave.
 func (s *stepper) add(w *wave, to object.NodeID, step wire.SlotStep, item int) {
 	c := w.find(to)
 	if c == nil {
-		c = &MultiCall{To: to, Message: s.template, items: make([]int, 0, s.room)}
-		c.Message.Steps, *w = make([]wire.SlotStep, 0, s.room), append(*w, c)
+		c = s.courier.NewCall()
+		steps := c.Message.Steps
+		c.To, c.Message = to, s.template
+		c.Message.Steps, *w = steps, append(*w, c)
 	}
 	c.Message.Steps, c.items = append(c.Message.Steps, step), append(c.items, item)
 }
@@ -161,10 +174,10 @@ func (c *MultiCall) limit(patience timing.Time) {
 }
 
 func (s *stepper) await(c Courier, w wave) {
-	for _, call := range w {
-		c.Await(call)
-		s.silent = s.silent || call.Results == nil
+	if len(w) > 0 {
+		c.Await(w)
 	}
+	s.silent = s.silent || slices.ContainsFunc(w, func(call *MultiCall) bool { return call.Results == nil })
 }
 
 // eachDone calls fn for the steps that were done.
@@ -267,10 +280,10 @@ func (s *stepper) lock(c Courier, h Host, calls []*Call) []outcome {
 		return wire.SlotStep{Kind: wire.SlotLock, Slot: call.Slot, Keys: call.Step.Keys}
 	}
 	x.atFollower = func(step *wire.SlotStep, r *wire.SlotResult, w wave) (object.NodeID, wire.SlotStep) {
-		if len(r.Digests) != len(step.Keys) {
+		if r.Lent == nil || len(r.Lent.Digests) != len(step.Keys) {
 			return 0, wire.SlotStep{}
 		}
-		return s.follower(step.Slot, w), wire.SlotStep{Kind: wire.SlotCompare, Slot: step.Slot, Keys: step.Keys, Digests: r.Digests}
+		return s.follower(step.Slot, w.has), wire.SlotStep{Kind: wire.SlotCompare, Slot: step.Slot, Keys: step.Keys, Digests: r.Lent.Digests}
 	}
 	return x.run(c, h)
 }

@@ -51,25 +51,40 @@ func (c *scriptedCourier) Send(call *MultiCall) {
 		}
 	}
 	if call.To == 1 {
-		c.Await(call)
+		c.reply(call)
 	}
 }
 
-func (c *scriptedCourier) Await(call *MultiCall) {
+func (*scriptedCourier) NewCall() *MultiCall { return new(MultiCall) }
+
+func (*scriptedCourier) Recycle(calls []*MultiCall) {
+	for _, call := range calls {
+		call.Reset()
+	}
+}
+
+func (c *scriptedCourier) Await(calls []*MultiCall) {
+	for _, call := range calls {
+		c.reply(call)
+	}
+}
+
+func (c *scriptedCourier) reply(call *MultiCall) {
 	if call.Results != nil {
 		return
 	}
 	for _, s := range call.Message.Steps {
 		kind := []string{"", "lock", "compare", "apply", "check", "propose", "vote", "overwrite", "clock"}[s.Kind]
 		name := fmt.Sprint(kind, " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
-		r := wire.SlotResult{Done: name != c.declined, Crowded: !c.carries, Lender: object.Stamp{Node: call.To}, Carried: new(wire.Carried)}
-		if s.Kind.Locks() && !c.carries {
-			r.Lender.Node = 0 // so the first slot is the home slot
-		}
+		r := wire.SlotResult{Done: name != c.declined, Crowded: !c.carries, Carried: new(wire.Carried)}
 		if s.Kind.Locks() && r.Done {
-			c.locked, r.Token, r.Digests = append(c.locked, s.Slot), tokenOf(s.Slot), make([]uint64, len(s.Keys))
-			for _, k := range s.Keys {
-				r.Keys = append(r.Keys, c.lend(string(k.Ref.Name)))
+			c.locked, r.Lent = append(c.locked, s.Slot), wire.NewLent(len(s.Keys))
+			r.Lent.Token = tokenOf(s.Slot)
+			if c.carries { // otherwise the first slot is the home slot
+				r.Lent.Lender.Node = call.To
+			}
+			for i, k := range s.Keys {
+				r.Lent.Keys[i] = c.lend(string(k.Ref.Name))
 			}
 		}
 		call.Results = append(call.Results, r)

@@ -20,13 +20,12 @@ func onlyOverwrites(reads *object.ReadSet, o *local.Options) bool {
 // lockForOverwrite is lock in one round trip. A slot is agreed once one follower has replied too, to whichever step.
 func (s *stepper) lockForOverwrite(c Courier, h Host, calls []*Call) []outcome {
 	var w wave
-	s.room = len(calls)/2 + 1
 	for i, call := range calls {
 		s.add(&w, s.primary(call.Slot), wire.SlotStep{Kind: wire.SlotOverwrite, Slot: call.Slot, Keys: call.Step.Keys}, i)
 	}
 	outcomes := make([]outcome, len(calls))
 	for i, call := range calls {
-		follower := s.follower(call.Slot, w)
+		follower := s.follower(call.Slot, w.has)
 		if follower != s.self && w.find(follower) == nil {
 			s.add(&w, follower, wire.SlotStep{Kind: wire.SlotClock, Slot: call.Slot}, i)
 			w.find(follower).limit(comparePatience)
@@ -40,11 +39,14 @@ func (s *stepper) lockForOverwrite(c Courier, h Host, calls []*Call) []outcome {
 			outcomes[call.items[i]].result = &call.Results[i]
 		}
 	})
-	for i, o := range outcomes {
-		if o.follower != s.self && w.find(o.follower).Results == nil {
+	replied := func(id object.NodeID) bool { return id == s.self || w.find(id).Results != nil }
+	for i, call := range calls {
+		if !replied(outcomes[i].follower) {
 			outcomes[i].follower = 0
 		}
+		call.Step.Overwrites = outcomes[i].follower != 0 && replied(s.primary(call.Slot)) // for the Call of a declined lock
 	}
+	c.Recycle(w)
 	countAgreed(h, calls, outcomes)
 	return outcomes
 }

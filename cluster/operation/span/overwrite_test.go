@@ -52,7 +52,13 @@ type clockCourier struct {
 	heads  bool // a message has had Heads
 }
 
-func (c *clockCourier) Await(call *MultiCall) {
+func (c *clockCourier) Await(calls []*MultiCall) {
+	for _, call := range calls {
+		c.reply(call)
+	}
+}
+
+func (c *clockCourier) reply(call *MultiCall) {
 	for _, s := range call.Message.Steps {
 		c.kinds = append(c.kinds, s.Kind)
 	}
@@ -63,7 +69,7 @@ func (c *clockCourier) Await(call *MultiCall) {
 		}
 		c.clock = max(c.clock, c.ahead)
 	}
-	c.scriptedCourier.Await(call)
+	c.scriptedCourier.reply(call)
 }
 
 // overwriteAtOnePrimary returns a transaction over two slots with the same primary. Its node is no replica.
