@@ -262,7 +262,7 @@ func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multi
 		durable := p.durable.Load()
 		last.Syncs = p.syncsUpTo > durable
 		p.mu.Unlock()
-		if results[i].Done && last.Number > durable && m.Steps[i].Kind.AwaitsRows() {
+		if results[i].Done && last.Number > durable && m.Steps[i].AwaitsRows() {
 			seen = append(seen, last)
 		}
 	}

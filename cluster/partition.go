@@ -288,8 +288,12 @@ func (p *partition) setTimerLocked() {
 	if !ok {
 		at = 0
 	}
-	if p.timer.Load() != int64(at) {
-		p.timer.Store(int64(at))
+	old := timing.Time(p.timer.Load())
+	if at == old {
+		return
+	}
+	p.timer.Store(int64(at))
+	if old == 0 || at < old { // otherwise the ticker finds the new time when the old time has come
 		p.node.ticker.Arm(p.number, at)
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -104,4 +106,74 @@ func testSyncDelaysOnlyItsPartition(t *testing.T) {
 		want = want[1:]
 		release()
 	}
+}
+
+func TestOnlyABusyNodeRestsBetweenSyncs(t *testing.T) {
+	const took = time.Millisecond
+	var pace syncPace
+	restAfterMany := func(requests int) (rest time.Duration) {
+		for range 10 * averagedSyncs {
+			rest = pace.restAfter(requests, took)
+		}
+		return rest
+	}
+	if rest := restAfterMany(busySyncRequests); rest != 0 {
+		t.Errorf("a node with few requests rests for %v", rest)
+	}
+	if rest := restAfterMany(2 * busySyncRequests); rest != restPerSync*took {
+		t.Errorf("a busy node rests for %v", rest)
+	}
+	if rest := pace.restAfter(1, time.Minute); rest != longestSyncRest {
+		t.Errorf("a busy node rests for %v after one stalled sync with one request", rest)
+	}
+	if rest := restAfterMany(1); rest != 0 {
+		t.Errorf("a node still rests for %v after its load has ended", rest)
+	}
+}
+
+// batchReply is a syncedReply that waits for one batch.
+type batchReply struct {
+	part  *partition
+	batch uint64
+	sent  atomic.Int32
+}
+
+func (r *batchReply) durable() bool { return r.part.durable.Load() >= r.batch }
+func (r *batchReply) send()         { r.sent.Add(1) }
+
+func TestSyncedRepliesFollowTheirSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var part, other partition
+		w := newCommitWaiters(1)
+		var running sync.WaitGroup
+		defer running.Wait()
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		w.start(ctx, 1, &running, slog.New(slog.DiscardHandler))
+
+		// No sync will settle the batch of the last reply, so that reply must not stay.
+		replies := []*batchReply{{part: &part, batch: 1}, {part: &part, batch: 2}, {part: &other, batch: 1}}
+		want := func(when string, sent ...int32) {
+			t.Helper()
+			synctest.Wait()
+			for i, r := range replies {
+				if got := r.sent.Load(); got != sent[i] {
+					t.Errorf("%s: reply %d was sent %d times", when, i, got)
+				}
+			}
+		}
+		syncs := []gatedCommit{make(gatedCommit), make(gatedCommit)}
+		for i, commit := range syncs {
+			w.hand([]stored{{part: &part, commit: commit, batch: replies[i].batch, syncs: true}})
+			w.replies.add(replies[i])
+			want("before the syncs", 0, 0, 0)
+		}
+		w.replies.add(replies[2])
+		close(syncs[0])
+		want("after the first sync", 1, 0, 0)
+		close(syncs[1])
+		want("after the second sync", 1, 1, 1)
+		w.replies.add(replies[2])
+		want("without a sync", 1, 1, 2)
+	})
 }

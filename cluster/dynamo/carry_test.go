@@ -129,3 +129,20 @@ func TestSlotDropFreesKeys(t *testing.T) {
 		t.Errorf("the waiting write got %q", write.result)
 	}
 }
+
+// A leader's vote may be lost with its ballot, although the next ballot has adopted the entry from the follower.
+func TestConfirmNeedsTheBallotOfTheVote(t *testing.T) {
+	s := newSteppedScene(t)
+	confirms := func() bool { return s.ask(s.a, wire.SlotStep{Kind: wire.SlotConfirm}).Done }
+	if confirms() {
+		t.Error("a vote is confirmed before it was cast")
+	}
+	s.carry(wire.StepPrepare)
+	if !confirms() {
+		t.Error("a vote is not confirmed")
+	}
+	s.do("b: INCR n LINEAR", "restart a", "a: INCR n LINEAR")
+	if confirms() {
+		t.Error("a vote is confirmed after a restart")
+	}
+}

@@ -32,6 +32,8 @@ func (p *Partition) StepSlot(now timing.Time, m *wire.MultiStep, i int, result *
 	case wire.SlotPropose:
 		result.Carried = tx.ProposeCarried(now, m, s)
 		result.Done = result.Carried != nil
+	case wire.SlotConfirm:
+		result.Done = tx.HasCarried(m.Attempt, s.Slot)
 	case wire.SlotVote:
 		result.Done = p.voter.VoteCarried(now, s)
 		if en.Led {

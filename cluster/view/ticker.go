@@ -53,7 +53,7 @@ func NewTicker(v *View, partitions int, dueAt func(partition int) timing.Time) *
 	}
 }
 
-// Arm must be called after the timer of a partition was changed.
+// Arm must be called after the timer of a partition was set, or moved to an earlier time.
 func (t *Ticker) Arm(partition int, at timing.Time) {
 	if at == 0 {
 		return

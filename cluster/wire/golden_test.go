@@ -50,6 +50,8 @@ func samples() []sample {
 		Stamp: sampleStamp(1), Last: sampleStamp(2).HLC, Slot: 5, Commit: Commit{Linear: true, Receipts: []Receipt{{Origin: Origin{Node: 7, Inc: 8, ID: 9}, Reply: []byte("job")}}},
 		Keys: []object.KeyRef{{Name: name}, {DB: 1, Name: []byte("read")}}, Rows: []Row{{Ref: object.KeyRef{Name: name}, Bytes: row}},
 	}
+	earlyVote := sampleVoteSteps()[1]
+	earlyVote.Early = true
 	recorded := *entry
 	recorded.Record = &Record{Stamp: entry.Stamp, Owner: 7, Events: []byte("\x03set\x00\x01k"), Parts: 2, Cut: entry.Last}
 	return []sample{
@@ -72,6 +74,7 @@ func samples() []sample {
 			{Kind: SlotOverwrite, Slot: 5, Keys: []AskedKey{{Ref: object.KeyRef{DB: 1, Name: name}}}}, {Kind: SlotClock, Slot: 9},
 		}}},
 		{"multi-step with votes", &MultiStep{Header: sampleHead, Attempt: sampleStamp(0), Delay: 4, Last: true, Steps: sampleVoteSteps()}},
+		{"multi-step with an early vote", &MultiStep{Header: sampleHead, Attempt: sampleStamp(0), Steps: []SlotStep{earlyVote, {Kind: SlotConfirm, Slot: 9}}}},
 		{"multi-step reply with a vote", &MultiStepReply{Header: reply, Results: []SlotResult{{Done: true, Crowded: true, Carried: sampleVoteSteps()[2].Carried}}}},
 		{"multi-step reply", &MultiStepReply{Header: reply, Results: []SlotResult{
 			{Done: true, First: true, Lent: &Lent{Token: 4, Lender: sampleStamp(2), Disowned: 6, Keys: [][]byte{[]byte("lent")}, Digests: []uint64{7}}}, {Done: true}, {},

@@ -90,7 +90,7 @@ func (r *reader) digests(n int) []uint64 {
 	return digests
 }
 
-// MultiStepReply answers a MultiStep. With StatusOK it has one result for each step, and the rows are durable that these await: see AwaitsRows.
+// MultiStepReply answers a MultiStep. With StatusOK it has one result for each step, and the rows are durable that these await: see SlotStep.AwaitsRows.
 type MultiStepReply struct {
 	Header
 	Status  Status

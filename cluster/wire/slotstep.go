@@ -27,17 +27,18 @@ const (
 	SlotOverwrite
 	// SlotClock does nothing. It gets a follower to reply, so the coordinator learns that follower's clock.
 	SlotClock
+	// SlotConfirm asks a primary whether its vote of an Early SlotPropose is durable.
+	SlotConfirm
 )
 
 // Locks reports whether a step of this kind locks keys.
 func (k SlotStepKind) Locks() bool { return k == SlotLock || k == SlotOverwrite }
 
-// AwaitsRows reports whether the result of a step counts only once the partition's rows are durable. An overwrite depends on no old row.
-func (k SlotStepKind) AwaitsRows() bool { return k != SlotOverwrite && k != SlotClock }
-
 // SlotStep is one slot of a MultiStep.
 type SlotStep struct {
-	Kind    SlotStepKind
+	Kind SlotStepKind
+	// Early, of SlotPropose, asks for the result before the vote is durable. That vote counts after a SlotConfirm. It needs UpgradeFinished.
+	Early   bool
 	Slot    object.Slot
 	Keys    []AskedKey // of SlotLock, SlotOverwrite and SlotCompare
 	Digests []uint64   // of SlotCompare, by key
@@ -48,6 +49,11 @@ type SlotStep struct {
 	Token   uint64        // of SlotCheck and SlotPropose
 	Notes   []KeyNote     // of SlotPropose, by key of Entry
 	Carried *Carried      // of SlotVote
+}
+
+// AwaitsRows reports whether the result is sent only once the partition's rows are durable. An overwrite depends on no old row.
+func (s *SlotStep) AwaitsRows() bool {
+	return s.Kind != SlotOverwrite && s.Kind != SlotClock && !s.Early
 }
 
 // Carried is an Accept that a coordinator takes from a leader to a follower. It leaves out the coordinator's own entry. After a SlotCheck
@@ -89,7 +95,7 @@ func appendSlotStep(dst []byte, step *SlotStep) []byte {
 	if step.Kind.hasKeys() {
 		return appendDigests(appendAskedKeys(dst, step.Keys), step.Digests)
 	}
-	dst = append(binary.BigEndian.AppendUint64(dst, uint64(step.Peer)), bit(step.Entry != nil, 1))
+	dst = append(binary.BigEndian.AppendUint64(dst, uint64(step.Peer)), bit(step.Entry != nil, 1)|bit(step.Early, 2))
 	if step.Entry != nil {
 		dst = step.Entry.Append(dst)
 	}
@@ -104,7 +110,7 @@ func appendSlotStep(dst []byte, step *SlotStep) []byte {
 
 func (r *reader) slotStep(step *SlotStep, attempt object.Stamp) {
 	step.Kind, step.Slot = SlotStepKind(r.Uint8()), r.slot()
-	r.Require(step.Kind >= SlotLock && step.Kind <= SlotClock)
+	r.Require(step.Kind >= SlotLock && step.Kind <= SlotConfirm)
 	if step.Kind.hasKeys() {
 		step.Keys = r.askedKeys()
 		r.Require(len(step.Keys) > 0)
@@ -114,8 +120,10 @@ func (r *reader) slotStep(step *SlotStep, attempt object.Stamp) {
 		return
 	}
 	step.Peer = object.NodeID(r.Uint64())
-	keys := 0
-	if hasEntry := r.flags(1) != 0; hasEntry {
+	keys, f := 0, r.flags(3)
+	step.Early = f&2 != 0
+	r.Require(!step.Early || step.Kind == SlotPropose)
+	if hasEntry := f&1 != 0; hasEntry {
 		e := r.entry()
 		r.Require(len(e.Keys) > 0 && e.Slot == step.Slot && e.Span != nil && e.Span.ID == attempt)
 		step.Entry, keys = e, len(e.Keys)

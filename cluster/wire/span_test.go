@@ -100,8 +100,11 @@ func sampleBodies() []sampleBody {
 	id := sampleStamp(0)
 	lock := &Step{Kind: StepLock, ID: id, Age: sampleStamp(1), Writes: true, Patience: 1, Lasts: 2, MaxBytes: 3}
 	lock.Keys = []AskedKey{{Ref: object.KeyRef{DB: 1, Name: []byte("key")}, Refs: []byte{2}}}
+	overwrite := *lock
+	overwrite.Heads, overwrite.Overwrites = true, true
 	return []sampleBody{
 		{"lock", lock.Append(nil)},
+		{"lock of an overwrite", overwrite.Append(nil)},
 		{"last check", (&Step{Kind: StepCheck, ID: id, Token: 9, Last: true}).Append(nil)},
 		{"prepare", sampleStep(StepPrepare, &Span{ID: id, Prepared: true, Home: 6}).Append(nil)},
 		{"commit", sampleStep(StepCommit, &Span{ID: id, Home: 5, Others: []object.Slot{6, 16383}, Until: 77}).Append(nil)},

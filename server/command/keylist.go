@@ -83,7 +83,7 @@ func (l *KeyList) Named() int {
 }
 
 // fewKeys is up to how many keys comparing each with each beats a map.
-const fewKeys = 8
+const fewKeys = 16
 
 // Fill takes every step-th argument for a key. It is called once, when l is where it will stay.
 func (l *KeyList) Fill(args [][]byte, step int, db uint8) {

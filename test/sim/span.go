@@ -296,7 +296,7 @@ func (n *node) stepSlots(m *wire.MultiStep) (results []wire.SlotResult, seen []b
 		if results[i].Done {
 			n.w.totals.slotSteps[m.Steps[i].Kind]++
 		}
-		if results[i].Done && m.Steps[i].Kind.AwaitsRows() {
+		if results[i].Done && m.Steps[i].AwaitsRows() {
 			seen = append(seen, batch{part: p, number: last})
 		}
 	}

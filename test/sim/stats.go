@@ -145,7 +145,7 @@ type Totals struct {
 	recoveries [recovery.Decisions]uint64
 	contended  uint64 // checks of I62
 	homes      [homeEvents]uint64
-	slotSteps  [wire.SlotClock + 1]uint64 // that were done, by kind
+	slotSteps  [wire.SlotConfirm + 1]uint64 // that were done, by kind
 	audits     uint64                     // checks of I44
 	features   [featureCount]uint64       // runs that have each
 	effects    [effects]uint64
@@ -257,6 +257,7 @@ func (t *Totals) WriteTo(out io.Writer) (int64, error) {
 	p.line("")
 	p.line("multi-steps   locked %d, compared %d, checked %d, proposed %d, voted %d, applied %d", t.slotSteps[wire.SlotLock], t.slotSteps[wire.SlotCompare],
 		t.slotSteps[wire.SlotCheck], t.slotSteps[wire.SlotPropose], t.slotSteps[wire.SlotVote], t.slotSteps[wire.SlotApply])
+	p.line("early votes   confirmed %d", t.slotSteps[wire.SlotConfirm])
 	p.line("overwrites    locked %d, clocks asked %d", t.slotSteps[wire.SlotOverwrite], t.slotSteps[wire.SlotClock])
 	p.line("disks         batches %d, lost in crashes %d, refused %d; hint rows %d", t.Batches, t.BatchesLost, t.Refused, t.HintRows)
 	c := &t.Core

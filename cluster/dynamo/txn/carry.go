@@ -61,6 +61,16 @@ func (tx *Transactions) ProposeCarried(now timing.Time, m *wire.MultiStep, s *wi
 	return v
 }
 
+// HasCarried is wire.SlotConfirm. A restart or a refused batch ends the ballot, so the vote for an entry of this ballot is among the
+// partition's batches. tx may be nil.
+func (tx *Transactions) HasCarried(id object.Stamp, slot object.Slot) bool {
+	if !tx.lends() {
+		return false
+	}
+	e := tx.leader.proposer.FindSpan(id, slot)
+	return e != nil && !e.Adopted
+}
+
 // mayCarry reports whether a new version needs none of the rules that hold back or refuse an Accept.
 func (tx *Transactions) mayCarry(bytes int) bool {
 	if disks := tx.Opts.Disks; disks != nil && slices.ContainsFunc(tx.Place.IDs, disks.Full) {

@@ -43,15 +43,16 @@ func (c *committer) carry(calls []*Call) (left []*Call) {
 	}
 	s.template.Delay, s.template.Last = calls[0].Step.Delay, calls[0].Step.Last
 	x := exchange{stepper: s, calls: calls, patience: votePatience, followerPatience: votePatience}
-	var voters []object.NodeID // for the peers' slots. They vote in a later wave, which needs a message for each of them
-	x.atPrimary = func(call *Call, peers wave) wire.SlotStep {
-		step := wire.SlotStep{Kind: wire.SlotCheck, Slot: call.Slot, Token: call.Step.Token}
-		if s.primary(call.Slot) == s.self {
-			step.Peer = s.follower(call.Slot, peers.has)
-		} else {
-			step.Peer = s.follower(call.Slot, func(id object.NodeID) bool { return slices.Contains(voters, id) })
-			voters = append(voters, step.Peer)
+	x.early = c.Options.UpgradeFinished() && slices.ContainsFunc(calls, s.syncsElsewhere)
+	var primaries []object.NodeID
+	for _, call := range calls {
+		if id := s.primary(call.Slot); !slices.Contains(primaries, id) {
+			primaries = append(primaries, id)
 		}
+	}
+	asked := func(id object.NodeID) bool { return slices.Contains(primaries, id) }
+	x.atPrimary = func(call *Call) wire.SlotStep {
+		step := wire.SlotStep{Kind: wire.SlotCheck, Slot: call.Slot, Token: call.Step.Token, Peer: s.follower(call.Slot, asked)}
 		if e := call.Step.Entry; e != nil {
 			step.Kind, step.Entry, step.Notes = wire.SlotPropose, e, call.Step.Notes
 		}
@@ -72,6 +73,12 @@ func (c *committer) carry(calls []*Call) (left []*Call) {
 		call.Step.Reply, c.bySlot[call.Slot].voter = wire.StepReply{Verdict: wire.VerdictDone, Enough: true}, o.follower
 	}
 	return left
+}
+
+// syncsElsewhere reports whether a call needs a sync at two peers.
+func (s *stepper) syncsElsewhere(call *Call) bool {
+	e := call.Step.Entry
+	return e != nil && e.Synced() && !slices.Contains(s.replicas(call.Slot), ring.NodeID(s.self))
 }
 
 // runDecision runs a Commit, or a question for its outcome. The leader of a carried decision waits for SlotApply, which must be sure to follow.

@@ -15,7 +15,7 @@ import (
 //	Lock              SlotLock at the primary ── SlotCompare at one follower
 //	Lock, overwrites  SlotOverwrite at the primary, and at the same time any step at one follower
 //	Check             SlotCheck at the primary ── SlotVote at one follower
-//	Prepare, Commit   SlotPropose at the primary ── SlotVote at one follower
+//	Prepare, Commit   SlotPropose at the primary ── SlotVote at one follower, and perhaps SlotConfirm at the primary
 //	Finish            SlotApply at all replicas ── SlotDrop at the primary, which at the home slot is Forget
 //	Release           SlotDrop at the primary
 //
@@ -276,7 +276,7 @@ func mayBeMany(e object.ElementRef) bool {
 // lock runs locks. Where a follower agrees, a majority has the lent rows.
 func (s *stepper) lock(c Courier, h Host, calls []*Call) []outcome {
 	x := exchange{stepper: s, calls: calls, patience: multiPatience, followerPatience: comparePatience}
-	x.atPrimary = func(call *Call, _ wave) wire.SlotStep {
+	x.atPrimary = func(call *Call) wire.SlotStep {
 		return wire.SlotStep{Kind: wire.SlotLock, Slot: call.Slot, Keys: call.Step.Keys}
 	}
 	x.atFollower = func(step *wire.SlotStep, r *wire.SlotResult, w wave) (object.NodeID, wire.SlotStep) {

@@ -74,7 +74,7 @@ func (c *scriptedCourier) reply(call *MultiCall) {
 		return
 	}
 	for _, s := range call.Message.Steps {
-		kind := []string{"", "lock", "compare", "apply", "check", "propose", "vote", "overwrite", "clock"}[s.Kind]
+		kind := []string{"", "lock", "compare", "apply", "check", "propose", "vote", "overwrite", "clock", "confirm"}[s.Kind]
 		name := fmt.Sprint(kind, " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
 		r := wire.SlotResult{Done: name != c.declined, Crowded: !c.carries, Carried: new(wire.Carried)}
 		if s.Kind.Locks() && r.Done {
@@ -172,6 +172,35 @@ func TestCarriedVotes(t *testing.T) {
 			tx.Detach = func(_ []*Call, then func(Host)) { then(h) }
 			if err := tx.Run(h); err != nil || fmt.Sprint(h.dropped) != c.dropped {
 				t.Errorf("the error is %v, and the slots %v are dropped", err, h.dropped)
+			}
+		})
+	}
+}
+
+// The node is no replica, so the primaries reply before their votes are durable. Release 0.8 cannot decode such steps.
+func TestEarlyVotesNeedConfirming(t *testing.T) {
+	others, err := ring.Build([]ring.Node{{ID: 2, Weight: 1}, {ID: 3, Weight: 1}, {ID: 4, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: slotsPerPartition()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		declined, script string
+		level            wire.FeatureLevel
+	}{
+		"all are confirmed": {"", "", wire.FeatureLevel9},
+		"a prepared entry":  {"confirm 2 at primary", "prepare 2 = enough", wire.FeatureLevel9},
+		"the decision":      {"confirm 1 at primary", "commit 1", wire.FeatureLevel9},
+		"during an upgrade": {"confirm 2 at primary", "", wire.FeatureLevel9 - 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := &scriptedCourier{scriptedHost: newScriptedHost(t, c.script), ring: others, declined: c.declined, carries: true}
+			op := &testOp{keys: keysOf("w1 w2 r3")}
+			tx := transactionOf(op)
+			tx.Op, tx.Detach = compoundOp{op}, func(_ []*Call, then func(Host)) { then(h) }
+			tx.Options.SyncTransactions = func() bool { return true }
+			tx.Options.CommonLevel = func() wire.FeatureLevel { return c.level }
+			if err := tx.Run(h); err != nil {
+				t.Error(err)
 			}
 		})
 	}

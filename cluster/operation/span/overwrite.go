@@ -44,7 +44,8 @@ func (s *stepper) lockForOverwrite(c Courier, h Host, calls []*Call) []outcome {
 		if !replied(outcomes[i].follower) {
 			outcomes[i].follower = 0
 		}
-		call.Step.Overwrites = outcomes[i].follower != 0 && replied(s.primary(call.Slot)) // for the Call of a declined lock
+		// A declined lock goes on as a Call.
+		call.Step.Overwrites = outcomes[i].follower != 0 && replied(s.primary(call.Slot))
 	}
 	c.Recycle(w)
 	countAgreed(h, calls, outcomes)

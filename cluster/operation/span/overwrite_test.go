@@ -113,6 +113,20 @@ func TestOverwriteWithASilentFollower(t *testing.T) {
 	if err := tx.Run(h); err != nil {
 		t.Fatal(err)
 	}
+	if slices.ContainsFunc(h.stepsOf(wire.StepLock), func(s wire.Step) bool { return s.Overwrites }) {
+		t.Error("a lock skips its gather, although no follower has shown its clock")
+	}
+}
+
+func TestOverwriteOfALockedKeyNeedsNoGather(t *testing.T) {
+	tx, _, h := overwriteAtOnePrimary(t, "lock 2\n prepare 2 = enough\n commit 1\n finish 2")
+	h.declined = "overwrite 2 at primary"
+	if err := tx.Run(h); err != nil {
+		t.Fatal(err)
+	}
+	if !h.stepsOf(wire.StepLock)[0].Overwrites {
+		t.Error("the lock gathers its key")
+	}
 }
 
 // Release 0.8 cannot decode the steps of an overwrite.
