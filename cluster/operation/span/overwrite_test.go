@@ -119,7 +119,7 @@ func TestOverwriteWithASilentFollower(t *testing.T) {
 }
 
 func TestOverwriteOfALockedKeyNeedsNoGather(t *testing.T) {
-	tx, _, h := overwriteAtOnePrimary(t, "lock 2\n prepare 2 = enough\n commit 1\n finish 2")
+	tx, _, h := overwriteAtOnePrimary(t, "lock 2\n prepare 2 = enough\n commit 1\n finish 2\n forget 1")
 	h.declined = "overwrite 2 at primary"
 	if err := tx.Run(h); err != nil {
 		t.Fatal(err)
