@@ -622,7 +622,7 @@ func (p *partition) RewriteLocked(key []byte, change func(*object.KeyState) bool
 		return nil, err
 	}
 	p.announceLocked(c.Counts, 0)
-	return stored{part: p, commit: commit, batch: p.core.Batch(nil)}.wait, nil
+	return p.hardenLocked(stored{part: p, commit: commit, batch: p.core.Batch(nil)}, false).wait, nil
 }
 
 // StoreLocked stores element rows. The change must be invisible to other replicas, as in RewriteLocked.
@@ -631,7 +631,7 @@ func (p *partition) StoreLocked(ws []object.Write) (wait func() error, err error
 	if err != nil {
 		return nil, err
 	}
-	return stored{part: p, commit: commit, batch: p.core.Batch(ws)}.wait, nil
+	return p.hardenLocked(stored{part: p, commit: commit, batch: p.core.Batch(ws)}, false).wait, nil
 }
 
 // wait returns when the batch is durable.

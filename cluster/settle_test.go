@@ -177,3 +177,30 @@ func TestSyncedRepliesFollowTheirSync(t *testing.T) {
 		want("without a sync", 1, 1, 2)
 	})
 }
+
+// The sweeper's batch needs no sync, but it must not make an earlier vote count as durable.
+func TestSweptRowsWaitForAnEarlierSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := slowSyncStore{newHeldStore(), &heldCommit{done: make(chan struct{})}}
+		n, _ := amongSilent(t, store)
+		defer close(store.synced.done)
+		promise := &wire.Prepare{Header: n.view.Header(1), Ballot: wire.Ballot{Counter: 1, Node: 2, Inc: 1}}
+		promise.Partition = 0
+		n.Inbox().Receive(2, []wire.Message{promise}, nil)
+
+		p := &n.partitions[0]
+		key := object.AppendRowKey(nil, n.prefetcher.secret, 0, object.KeyRef{Name: []byte("k")}, []byte("\x01f"))
+		p.mu.Lock()
+		vote := p.syncsUpTo
+		wait, err := p.StoreLocked([]object.Write{{Key: key}})
+		p.mu.Unlock()
+		if err != nil {
+			t.Fatal(err)
+		}
+		inBackground(func() { _ = wait() })
+		synctest.Wait()
+		if durable := p.durable.Load(); durable >= vote {
+			t.Errorf("batch %d counts as durable before the sync of batch %d", durable, vote)
+		}
+	})
+}
