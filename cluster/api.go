@@ -63,7 +63,7 @@ type ScrubStore interface {
 // Links connect a node to the other nodes. No method may block.
 type Links interface {
 	// Send returns false if it did not send, which to the node is the same as a message that is lost later. A message is delivered
-	// at most once.
+	// at most once. The sender may change a request once its reply has arrived.
 	Send(to object.NodeID, m wire.Message) bool
 	// Linked reports whether the link to a node works.
 	Linked(to object.NodeID) bool

@@ -194,6 +194,8 @@ func (s *servedSteps) run() {
 	s.awaitAndAnswer()
 }
 
+func (s *servedSteps) due() bool { return s.durable() || s.replica.View.Time() > s.deadline }
+
 func (s *servedSteps) durable() bool {
 	return !slices.ContainsFunc(s.seen, func(b multislot.Batch) bool { return s.replica.partitions[b.Partition].durable.Load() < b.Number })
 }
@@ -203,7 +205,7 @@ func (s *servedSteps) send() {
 		s.answer(wire.StatusOK)
 		return
 	}
-	s.replica.Workers.Go(s.awaitAndAnswer) // another goroutine has yet to settle a batch
+	s.replica.Workers.Go(s.awaitAndAnswer) // the deadline has passed, or another goroutine has yet to settle a batch
 }
 
 func (s *servedSteps) awaitAndAnswer() {
@@ -314,7 +316,7 @@ func (r *slotReplica) prefetchSteps(u *Upcoming, attempt object.Stamp, steps []w
 		case step.Entry != nil:
 			u.AddKeyRow(step.Entry.Keys[0], step.Slot, true)
 		case parts[i].mu.TryLock():
-			if e := parts[i].core.SpanEntry(attempt, step.Slot); e != nil {
+			if e := parts[i].core.SpanEntry(attempt, step.Slot); e != nil && len(e.Keys) > 0 {
 				u.AddKeyRow(e.Keys[0], step.Slot, true)
 			}
 			parts[i].mu.Unlock()

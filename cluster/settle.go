@@ -47,7 +47,7 @@ func (w commitWaiters) runSyncs(ctx context.Context, log *slog.Logger) {
 }
 
 // syncPace lets a busy node rest between its syncs. Syncs without a pause would take a quarter of its processor time, and all operations
-// of a cloud volume. A few clients meet no rest, because each of them could only wait for it.
+// of a cloud volume. A few clients normally meet no rest, because they could only wait for it.
 type syncPace struct {
 	requests float64 // the moving average of commitRound.requests
 }
@@ -55,13 +55,15 @@ type syncPace struct {
 const (
 	// A node is busy while more than so many requests share a sync, on average over about so many syncs.
 	busySyncRequests, averagedSyncs = 3, 32
+	// mostCountedRequests limits the weight of one sync, so the rests end soon after a burst.
+	mostCountedRequests = 8
 	// A rest takes so many times as long as its sync. It has a limit, so that a stalled sync does not delay the next sync too.
 	restPerSync, longestSyncRest = 2, 4 * time.Millisecond
 )
 
 // restAfter returns the rest after a sync.
 func (p *syncPace) restAfter(requests int, took time.Duration) time.Duration {
-	p.requests += (float64(requests) - p.requests) / averagedSyncs
+	p.requests += (float64(min(requests, mostCountedRequests)) - p.requests) / averagedSyncs
 	if p.requests <= busySyncRequests {
 		return 0
 	}

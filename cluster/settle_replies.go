@@ -16,16 +16,16 @@ type syncedReplies struct {
 
 // syncedReply is a reply that waits for some batches. Its methods must not wait.
 type syncedReply interface {
-	// durable reports whether the batches are durable.
-	durable() bool
-	// send sends the reply once the batches are durable.
+	// due reports whether the batches are durable, or the reply has waited for too long.
+	due() bool
+	// send has the reply sent. If the batches are not durable yet, another goroutine waits for them.
 	send()
 }
 
 // add sends a reply after the sync that makes its batches durable.
 func (s *syncedReplies) add(r syncedReply) {
 	s.mu.Lock()
-	waits := s.syncs.isCalled() && !r.durable()
+	waits := s.syncs.isCalled() && !r.due()
 	if waits {
 		s.waiting = append(s.waiting, r)
 	}
@@ -41,7 +41,7 @@ func (s *syncedReplies) sweep() {
 	defer s.mu.Unlock()
 	more := s.syncs.isCalled()
 	s.waiting = slices.DeleteFunc(s.waiting, func(r syncedReply) bool {
-		if more && !r.durable() {
+		if more && !r.due() {
 			return false
 		}
 		r.send()

@@ -126,8 +126,12 @@ func TestOnlyABusyNodeRestsBetweenSyncs(t *testing.T) {
 	if rest := pace.restAfter(1, time.Minute); rest != longestSyncRest {
 		t.Errorf("a busy node rests for %v after one stalled sync with one request", rest)
 	}
-	if rest := restAfterMany(1); rest != 0 {
-		t.Errorf("a node still rests for %v after its load has ended", rest)
+	restAfterMany(1000)
+	for range 2 * averagedSyncs {
+		pace.restAfter(1, took)
+	}
+	if rest := pace.restAfter(1, took); rest != 0 {
+		t.Errorf("a node still rests for %v after a burst has ended", rest)
 	}
 }
 
@@ -138,8 +142,8 @@ type batchReply struct {
 	sent  atomic.Int32
 }
 
-func (r *batchReply) durable() bool { return r.part.durable.Load() >= r.batch }
-func (r *batchReply) send()         { r.sent.Add(1) }
+func (r *batchReply) due() bool { return r.part.durable.Load() >= r.batch }
+func (r *batchReply) send()     { r.sent.Add(1) }
 
 func TestSyncedRepliesFollowTheirSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -75,6 +75,7 @@ func samples() []sample {
 		}}},
 		{"multi-step with votes", &MultiStep{Header: sampleHead, Attempt: sampleStamp(0), Delay: 4, Last: true, Steps: sampleVoteSteps()}},
 		{"multi-step with an early vote", &MultiStep{Header: sampleHead, Attempt: sampleStamp(0), Steps: []SlotStep{earlyVote, {Kind: SlotConfirm, Slot: 9}}}},
+		{"multi-step reply, busy", &MultiStepReply{Header: reply, Results: []SlotResult{{Busy: true}}}},
 		{"multi-step reply with a vote", &MultiStepReply{Header: reply, Results: []SlotResult{{Done: true, Crowded: true, Carried: sampleVoteSteps()[2].Carried}}}},
 		{"multi-step reply", &MultiStepReply{Header: reply, Results: []SlotResult{
 			{Done: true, First: true, Lent: &Lent{Token: 4, Lender: sampleStamp(2), Disowned: 6, Keys: [][]byte{[]byte("lent")}, Digests: []uint64{7}}}, {Done: true}, {},

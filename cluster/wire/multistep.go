@@ -82,15 +82,14 @@ func appendDigests(dst []byte, digests []uint64) []byte {
 	return dst
 }
 
-func (r *reader) digests(n int) []uint64 {
-	digests := sliceOf[uint64](n)
+func (r *reader) digests(digests []uint64) {
 	for i := range digests {
 		digests[i] = r.Uint64()
 	}
-	return digests
 }
 
-// MultiStepReply answers a MultiStep. With StatusOK it has one result for each step, and the rows are durable that these await: see SlotStep.AwaitsRows.
+// MultiStepReply answers a MultiStep. With StatusOK it has one result for each step. It is sent once the rows of
+// the steps with SlotStep.AwaitsRows are durable.
 type MultiStepReply struct {
 	Header
 	Status  Status
@@ -103,6 +102,8 @@ type SlotResult struct {
 	// Crowded, of SlotLock, says that many transactions use the register. They should share its rounds, and send no SlotPropose.
 	Crowded bool
 	First   bool // of SlotLock and SlotOverwrite, as in StepReply
+	// Busy, of a declined SlotOverwrite, says that the primary leads in the sender's ring, and only has to wait for the keys.
+	Busy bool
 
 	Lent    *Lent    // of SlotLock and SlotOverwrite
 	Carried *Carried // of SlotCheck and SlotPropose
@@ -174,7 +175,7 @@ func (m *MultiStepReply) appendBody(dst []byte) []byte {
 	dst = binary.AppendUvarint(append(dst, byte(m.Status)), uint64(len(m.Results)))
 	for i := range m.Results {
 		r := &m.Results[i]
-		dst = append(dst, bit(r.Done, 1)|bit(r.First, 2)|bit(r.Crowded, 4)|bit(r.Carried != nil, 8))
+		dst = append(dst, bit(r.Done, 1)|bit(r.First, 2)|bit(r.Crowded, 4)|bit(r.Carried != nil, 8)|bit(r.Busy, 16))
 		if r.Carried != nil {
 			dst = appendCarried(dst, r.Carried)
 		}
@@ -197,11 +198,12 @@ func decodeMultiStepReply(r reader, h Header) (Message, error) {
 	m := &MultiStepReply{Header: h, Status: r.status()}
 	m.Results = sliceOf[SlotResult](r.Count(minResult, object.SlotCount))
 	for i := range m.Results {
-		result, f := &m.Results[i], r.flags(15)
+		result, f := &m.Results[i], r.flags(31)
 		if f&8 != 0 {
 			result.Carried = r.carried()
 		}
 		result.Done, result.First, result.Crowded = f&1 != 0, f&2 != 0, f&4 != 0
+		result.Busy = f&16 != 0
 		if keys := r.Count(minKey, MaxKeys); keys > 0 {
 			result.Lent = r.lent(keys)
 		}
@@ -212,9 +214,7 @@ func decodeMultiStepReply(r reader, h Header) (Message, error) {
 func (r *reader) lent(keys int) *Lent {
 	l := NewLent(keys)
 	l.Token, l.Lender, l.Disowned = r.Uint64(), r.stamp(), object.HLC(r.Uint64())
-	for i := range l.Digests {
-		l.Digests[i] = r.Uint64()
-	}
+	r.digests(l.Digests)
 	for i := range l.Keys {
 		l.Keys[i] = r.Bytes()
 	}

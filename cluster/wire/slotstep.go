@@ -115,7 +115,8 @@ func (r *reader) slotStep(step *SlotStep, attempt object.Stamp) {
 		step.Keys = r.askedKeys()
 		r.Require(len(step.Keys) > 0)
 		if step.Kind == SlotCompare {
-			step.Digests = r.digests(len(step.Keys))
+			step.Digests = make([]uint64, len(step.Keys))
+			r.digests(step.Digests)
 		}
 		return
 	}

@@ -29,8 +29,9 @@ type Ticket struct {
 	Held    bool // it is that of a hold which has not ended
 	Blocked bool // its operation waits for nothing but the keys. A pass need not look at that operation until they are free
 	Served  bool // its transaction has used the keys, and has not failed with them
-	Blind   bool // it is that of a lock which will read no other replica
 	Weak    bool // it is that of a weak write which may still leave the queue
+
+	Overwrites bool // it is that of a lock which will probably read no other replica
 }
 
 // Queue gives transactions their keys, the oldest first. A transaction gets all its keys at once, so there is no deadlock. One that

@@ -154,7 +154,7 @@ func (l *lender) lock(now timing.Time, op *inflight.Op, h *hold) (waits bool) {
 	t.Keys, t.Granted = nil, true
 	l.renew(now, h, s, issued)
 	s.Reply.Rival = stateOf(op).rival
-	if len(s.Keys) == 0 || s.Overwrites && l.tx.lendOwnRows(s, op.Slot, issued, nil) {
+	if len(s.Keys) == 0 || l.tx.skipsGather(s, op.Slot, issued) {
 		return false
 	}
 	if err := l.tx.gather(now, op); err != nil {

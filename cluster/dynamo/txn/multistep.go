@@ -57,7 +57,7 @@ func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.Slot
 	}
 	keys := s.Reads().Keys
 	if !tx.mayLend(s.ID, step.Slot, keys) {
-		return declined
+		return wire.SlotResult{Busy: s.Overwrites}
 	}
 	issued, ok := tx.Host.Tick(0, 1)
 	lent := wire.NewLent(len(keys))
@@ -71,6 +71,13 @@ func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.Slot
 	lent.Token, lent.Lender, lent.Disowned = r.Token, r.Lender, r.Disowned
 	copy(lent.Keys, r.Keys)
 	return wire.SlotResult{Done: true, Crowded: tx.crowded(), First: r.First, Lent: lent}
+}
+
+// skipsGather reports whether a lock has put this node's rows into its reply, in place of a gather. Without every permission, only a gather
+// behind the fence finds the writes of the other owners.
+func (tx *Transactions) skipsGather(s *request.SpanStep, slot object.Slot, issued object.HLC) bool {
+	usual := tx.permission.Undisputed() && tx.Place.TwoDecide() && len(tx.unstored) == 0 && !tx.Lost.Any()
+	return s.Overwrites && usual && tx.lendOwnRows(s, slot, issued, nil)
 }
 
 // lendOwnRows puts this node's rows into the reply of a lock, and reports whether they may stand for a gather. It fills the digests of the
@@ -135,7 +142,7 @@ func (tx *Transactions) ApplySpan(now timing.Time, id object.Stamp, slot object.
 	l.end(h)
 	u := unsent{e, now + doubtAfter}
 	// A transaction that has waited would otherwise read followers that the coordinator's message has not reached yet.
-	if slices.ContainsFunc(tx.queue.Tickets, func(t *locks.Ticket) bool { return t.Blocked && !t.Blind }) {
+	if slices.ContainsFunc(tx.queue.Tickets, func(t *locks.Ticket) bool { return t.Blocked && !t.Overwrites }) {
 		u.sendAt = now
 	}
 	l.unsent = append(l.unsent, u)

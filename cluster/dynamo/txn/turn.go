@@ -49,7 +49,7 @@ func (tx *Transactions) Enqueue(now timing.Time, r *request.Call, reads *object.
 		t.Keys = []locks.KeyID{homeKey(op.Slot)}
 	case s != nil:
 		t.Keys = tx.lender.lacking(tx.lender.find(s.ID, op.Slot), reads.Keys)
-		t.Blind = s.Overwrites
+		t.Overwrites = s.Overwrites
 		state.rival = tx.lender.rivalOf(s, t.Keys)
 	case r.LocksKeys() || tx.readJoinsWrites(op):
 		r.ReadLocks, t.Keys = !r.Write, locks.KeyIDs(tx.Opts.Secret, reads.Keys)

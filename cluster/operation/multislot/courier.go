@@ -127,7 +127,7 @@ func (c *Courier) Flush() {
 	}
 }
 
-// Await implements span.Courier. The last reply wakes the goroutine, and no earlier reply does.
+// Await implements span.Courier. Its goroutine is woken once, when the last call ends.
 func (c *Courier) Await(calls []*span.MultiCall) {
 	replied, ok := c.idleLatches.Get().(*view.Latch)
 	if !ok {

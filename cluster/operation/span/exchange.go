@@ -22,7 +22,7 @@ type exchange struct {
 	// patience is how long a node may take, and followerPatience the same for a peer that is no primary.
 	patience, followerPatience timing.Time
 	early                      bool // peers propose with wire.SlotStep.Early
-	// These make the steps. The wave has the peers that are asked anyway. atFollower returns node 0 for a malformed result.
+	// These make the steps. The wave of atFollower has the peers that are asked anyway. atFollower returns node 0 for a malformed result.
 	atPrimary  func(*Call) wire.SlotStep
 	atFollower func(*wire.SlotStep, *wire.SlotResult, wave) (object.NodeID, wire.SlotStep)
 }

@@ -76,7 +76,7 @@ func (c *scriptedCourier) reply(call *MultiCall) {
 	for _, s := range call.Message.Steps {
 		kind := []string{"", "lock", "compare", "apply", "check", "propose", "vote", "overwrite", "clock", "confirm"}[s.Kind]
 		name := fmt.Sprint(kind, " ", s.Slot, " at ", c.roleOf(call.To, s.Slot))
-		r := wire.SlotResult{Done: name != c.declined, Crowded: !c.carries, Carried: new(wire.Carried)}
+		r := wire.SlotResult{Done: name != c.declined, Busy: name == c.declined, Crowded: !c.carries, Carried: new(wire.Carried)}
 		if s.Kind.Locks() && r.Done {
 			c.locked, r.Lent = append(c.locked, s.Slot), wire.NewLent(len(s.Keys))
 			r.Lent.Token = tokenOf(s.Slot)

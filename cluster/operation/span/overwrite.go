@@ -34,18 +34,22 @@ func (s *stepper) lockForOverwrite(c Courier, h Host, calls []*Call) []outcome {
 	}
 	s.send(c, h.Now(), w, multiPatience)
 	s.await(c, w)
-	w.eachDone(func(call *MultiCall, i int) {
-		if call.Message.Steps[i].Kind == wire.SlotOverwrite {
-			outcomes[call.items[i]].result = &call.Results[i]
+	for _, call := range w {
+		for i := 0; i < len(call.items) && len(call.Results) == len(call.items); i++ {
+			if call.Message.Steps[i].Kind == wire.SlotOverwrite {
+				outcomes[call.items[i]].result = &call.Results[i]
+			}
 		}
-	})
-	replied := func(id object.NodeID) bool { return id == s.self || w.find(id).Results != nil }
+	}
 	for i, call := range calls {
-		if !replied(outcomes[i].follower) {
-			outcomes[i].follower = 0
+		o := &outcomes[i]
+		if o.follower != s.self && w.find(o.follower).Results == nil {
+			o.follower = 0
 		}
-		// A declined lock goes on as a Call.
-		call.Step.Overwrites = outcomes[i].follower != 0 && replied(s.primary(call.Slot))
+		if o.result != nil && !o.result.Done { // the lock goes on as a Call
+			call.Step.Overwrites = o.result.Busy && o.follower != 0
+			o.result = nil
+		}
 	}
 	c.Recycle(w)
 	countAgreed(h, calls, outcomes)

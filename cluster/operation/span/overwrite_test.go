@@ -109,7 +109,7 @@ func TestOverwriteIsStampedAboveAFollowersClock(t *testing.T) {
 // The primary alone is no majority, so the slots need a full lock.
 func TestOverwriteWithASilentFollower(t *testing.T) {
 	tx, _, h := overwriteAtOnePrimary(t, "lock 1, lock 2\n prepare 2 = enough\n commit 1\n finish 2\n forget 1")
-	h.silent = true
+	h.silent, h.declined = true, "overwrite 2 at primary"
 	if err := tx.Run(h); err != nil {
 		t.Fatal(err)
 	}
