@@ -185,7 +185,7 @@ func (r *slotReplica) serveSteps(from object.NodeID, m *wire.MultiStep) {
 
 func (s *servedSteps) run() {
 	r := s.replica
-	s.reply.Results, s.seen = r.Step(s.m, s.deadline, make([]multislot.Batch, 0, len(s.m.Steps)))
+	s.reply.Results, s.seen = r.Step(s.m, s.deadline, nil)
 	r.Drop(s.m.Drops)
 	if slices.ContainsFunc(s.seen, func(b multislot.Batch) bool { return b.Syncs }) {
 		r.commitWaiters.replies.add(s)
@@ -265,7 +265,7 @@ func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multi
 		last.Syncs = p.syncsUpTo > durable
 		p.mu.Unlock()
 		if results[i].Done && last.Number > durable && m.Steps[i].AwaitsRows() {
-			seen = append(seen, last)
+			seen = append(slices.Grow(seen, len(m.Steps)-i), last)
 		}
 	}
 	r.commitWaiters.hand(batches)

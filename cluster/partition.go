@@ -104,6 +104,7 @@ func (p *partition) begin(c *Call, now timing.Time, present object.HLC) {
 		p.tier, c.tier.running = c.tier, r
 	}
 	w := p.node.workspaces.get()
+	p.core.PrefetchLists()
 	p.core.Borrow(w, r)
 	if c.several {
 		p.workedLocked(timing.ArgumentWork(r.Bytes))
@@ -266,6 +267,7 @@ func (p *partition) freeLocked(now timing.Time, batches []stored) []stored {
 	if !taken {
 		if !p.core.Borrowing() {
 			p.core.PrefetchFields()
+			p.core.PrefetchLists()
 			defer p.returnLocked(p.borrowLocked(), nil)
 		}
 		p.core.Durable(now, p.told)

@@ -44,6 +44,7 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 		return p.freeLocked(at.now, batches)
 	}
 	p.core.PrefetchFields()
+	p.core.PrefetchLists()
 	defer p.returnLocked(p.borrowLocked(), nil)
 	if f, ok := m.(*wire.Forward); ok {
 		p.workedLocked(timing.ArgumentWork(len(f.Body)))

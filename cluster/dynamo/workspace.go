@@ -48,11 +48,15 @@ func (w *Workspace) NeedsBuffer() bool { return w.memory.Steps.Rows == nil }
 // UseBuffer gives w what TakeBuffer has returned.
 func (w *Workspace) UseBuffer(b []byte) { w.memory.Steps.Rows = b }
 
-// Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
-func (p *Partition) Borrow(w *Workspace, r *request.Request) {
+// PrefetchLists prefetches the lists that the steps of operations touch.
+func (p *Partition) PrefetchLists() {
 	if !p.en.Alone {
 		p.dispatch.ops.PrefetchLists()
 	}
+}
+
+// Borrow lets the next steps run in w. r is nil, or the request of the first, a Begin. On a ring of one r runs in w too.
+func (p *Partition) Borrow(w *Workspace, r *request.Request) {
 	p.Release()
 	if !w.steps.step.Shared {
 		w.steps.step.Shared = true

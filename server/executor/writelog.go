@@ -136,10 +136,12 @@ func (x *Executor) logTwoPhase(c *cluster.Call) {
 		touched = c.Op.Reads().Keys
 	}
 	wrote := false
-	for _, key := range touched {
+	for i, key := range touched {
 		slot := x.shared.slotOf(key)
-		if keys, ok := bySlot[slot]; ok || len(changed) == 0 {
-			bySlot[slot], wrote = append(keys, key), true
+		if keys, ok := bySlot[slot]; len(keys) > 0 {
+			bySlot[slot] = append(keys, key)
+		} else if ok || len(changed) == 0 {
+			bySlot[slot], wrote = touched[i:i+1:i+1], true
 		}
 	}
 	if !wrote {

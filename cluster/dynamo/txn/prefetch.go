@@ -31,6 +31,7 @@ func (tx *Transactions) PrefetchLevel(level int) {
 		prefetch.Front(tx.lender.all)
 		prefetch.Front(tx.lender.unsent)
 		prefetch.Front(tx.Agenda.Works)
+		prefetch.Front(tx.Place.IDs)
 		tx.queue.Prefetch()
 	case 2:
 		prefetch.Each(tx.lender.all)
