@@ -10,7 +10,7 @@ import (
 // The node does each step at once or declines it. A message without steps gets no reply.
 type MultiStep struct {
 	Header
-	Attempt object.Stamp // Step.ID. Only a first attempt locks by MultiStep, so it is Step.Age too
+	Attempt object.Stamp // Step.ID, and Step.Age too
 	// These fields are those of Step, for all steps.
 	Patience, Lasts, Delay uint32
 	Last, Heads            bool

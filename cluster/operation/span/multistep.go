@@ -197,7 +197,7 @@ func (w wave) eachDone(fn func(c *MultiCall, step int)) {
 // lockTogether runs a window of locks as multi-steps, if all of them qualify. It returns the calls that are left.
 func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
 	t := ls.t
-	if t.Attempts > 1 || t.lockLevel() != atQuorum() || ls.stepper != nil && ls.stepper.silent || !ls.firstAndSmall(calls) {
+	if !ls.mayLockTogether() || t.lockLevel() != atQuorum() || ls.stepper != nil && ls.stepper.silent || !ls.firstAndSmall(calls) {
 		return calls, nil
 	}
 	s := newStepper(t, ls.id)
@@ -224,6 +224,12 @@ func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
 		p.together, p.spare = true, calls[i]
 	}
 	return left, nil
+}
+
+// mayLockTogether reports whether the attempt may use multi-steps, whose locks have the age of that attempt. Overwrites of random keys seldom
+// lose twice, so their second attempt does without its seniority.
+func (ls *loans) mayLockTogether() bool {
+	return ls.t.Attempts == 1 || ls.t.Attempts == 2 && ls.overwrites && ls.t.lost
 }
 
 // releaseUnchanged is release for slots without an entry.

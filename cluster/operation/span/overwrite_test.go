@@ -2,6 +2,7 @@ package span
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/dynamo/local"
@@ -138,5 +139,15 @@ func TestOverwriteDuringAnUpgrade(t *testing.T) {
 	}
 	if slices.Max(h.kinds) > wire.SlotVote || !slices.Contains(h.kinds, wire.SlotCompare) || h.heads {
 		t.Errorf("the steps have the kinds %v, and Heads is %v", h.kinds, h.heads)
+	}
+}
+
+// A third attempt needs the age of the first, which only a Call carries.
+func TestOverwriteGetsASecondAttemptByMultiSteps(t *testing.T) {
+	const lost = "prepare 2 = lost\n post release 1, release 2\n"
+	tx, _, h := overwriteAtOnePrimary(t, strings.Repeat(lost, 2)+"lock 1, lock 2\n prepare 2 = enough\n commit 1\n finish 2\n forget 1")
+	h.declined = "propose 2 at primary"
+	if err := tx.Run(h); err != nil || tx.Attempts != 3 {
+		t.Errorf("%d attempts have ended with %v", tx.Attempts, err)
 	}
 }

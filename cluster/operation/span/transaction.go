@@ -43,6 +43,7 @@ type Transaction struct {
 	Rivals           map[object.Slot]wire.Home // see wire.StepReply.Rival
 
 	courier  Courier
+	lost     bool        // the previous attempt has lost its keys
 	mostKeys int         // that an attempt has asked for
 	queued   timing.Time // how long its locks have waited for their turn, as far as that is known
 }
@@ -129,7 +130,8 @@ func (t *Transaction) Run(h Host) error {
 		}
 		// A conflict uses up no patience. The transaction keeps its age, so it gets its turn after the older transactions.
 		now := h.Time()
-		if errors.Is(err, errLost) {
+		t.lost = errors.Is(err, errLost)
+		if t.lost {
 			failing = min(now, began+timing.MaxBusyWait)
 		} else if t.Home.overdue(now) {
 			return err
@@ -140,7 +142,7 @@ func (t *Transaction) Run(h Host) error {
 		if late := a.checkTime(); late != nil {
 			return late
 		}
-		if (!errors.Is(err, errLost) || t.Attempts >= leastAttempts) && !failures.sleep(h) {
+		if (!t.lost || t.Attempts >= leastAttempts) && !failures.sleep(h) {
 			return givenUp(err)
 		}
 	}
