@@ -55,7 +55,7 @@ type Coordinator struct {
 	o      Options
 	host   host
 	doubts doubts
-	idle   sync.Pool // of empty *dynamo.Assembly
+	idle   sync.Pool // of empty *span.Memory
 
 	runs, retries atomic.Uint64
 
@@ -86,15 +86,15 @@ func (c *Coordinator) withDirectory(fn func(*home.Directory)) {
 // transact runs a transaction with this node as its coordinator.
 func (c *Coordinator) transact(t *span.Transaction) error {
 	t.Options, t.Timeout, t.Detach = c.o.Core, c.host.View.Timeout, c.host.detach
-	assembly, ok := c.idle.Get().(*dynamo.Assembly)
+	memory, ok := c.idle.Get().(*span.Memory)
 	if !ok {
-		assembly = new(dynamo.Assembly)
+		memory = new(span.Memory)
 	}
-	t.Assembly = assembly
+	t.Memory = memory
 	err := t.Run(&c.host)
-	t.Assembly = nil
-	assembly.Empty()
-	c.idle.Put(assembly)
+	t.Memory = nil
+	memory.Empty()
+	c.idle.Put(memory)
 	if !errors.Is(err, home.ErrHot) { // its batch is counted
 		c.runs.Add(1)
 		c.retries.Add(uint64(t.Attempts - 1))

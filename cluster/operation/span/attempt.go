@@ -27,10 +27,11 @@ type attempt struct {
 }
 
 func newAttempt(t *Transaction, h Host, began timing.Time, d request.Discoverer) *attempt {
-	a := &attempt{Transaction: t, loans: loans{t: t, host: h, began: began}, assembly: t.Assembly}
-	if a.assembly == nil || t.Attempts > 1 {
-		a.assembly = new(dynamo.Assembly)
+	memory := t.Memory
+	if memory == nil || t.Attempts > 1 {
+		memory = new(Memory)
 	}
+	a := &attempt{Transaction: t, loans: loans{t: t, host: h, began: began, memory: memory}, assembly: &memory.assembly}
 	a.assembly.Init(t.Options, t.Op, t.Write, t.level())
 	a.discovery.enabled = d != nil
 	if d != nil && d.Programs() > 0 {

@@ -87,9 +87,7 @@ func (c *committer) runDecision(call *Call) {
 	if call.Step.Kind == wire.StepCommit && c.Home == nil && c.writers[0].together && c.answersEarly() {
 		calls = c.carry(calls)
 	}
-	if len(calls) > 0 {
-		c.host.Run(calls)
-	}
+	_ = c.runCalls(calls, nil) // it returns only the errors of its last argument
 }
 
 // applier has entries applied by multi-steps.

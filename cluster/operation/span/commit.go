@@ -179,7 +179,7 @@ func (c *committer) prepare() error {
 	}
 	c.carrier = c.newCarrier()
 	for some := range slices.Chunk(calls, window) {
-		if err := run(c.host, c.carry(some), (*Call).failure); err != nil {
+		if err := c.runCalls(c.carry(some), (*Call).failure); err != nil {
 			return err
 		}
 		if err := c.checkTime(); err != nil {

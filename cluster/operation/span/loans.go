@@ -17,6 +17,7 @@ import (
 type loans struct {
 	t       *Transaction
 	host    Host
+	memory  *Memory
 	began   timing.Time // the first attempt
 	id, age object.Stamp
 	ends    []byte // the references that are added for the keys of the first round trip: see listEnds
@@ -149,7 +150,9 @@ func (ls *loans) borrow(wants []want, likely []object.KeyRef) error {
 	var calls []*Call
 	if ls.bySlot == nil {
 		n := min(len(wants)+len(likely), largeKeys)
-		ls.bySlot, ls.keys, ls.parts, calls = make(map[object.Slot]*part, n), make(map[keyName]*loan, n), make([]*part, 0, n), make([]*Call, 0, n)
+		ls.memory.reserve(n)
+		ls.bySlot, ls.keys = ls.memory.bySlot, ls.memory.keys
+		ls.parts, calls = make([]*part, 0, n), make([]*Call, 0, n)
 	}
 	count := len(ls.keys)
 	ends := len(ls.parts) == 0 && len(wants)+len(likely) <= maxKeysWithEnds
@@ -198,7 +201,7 @@ func (ls *loans) lock(calls []*Call) error {
 	var err error
 	for some := range slices.Chunk(calls, window) {
 		if some, err = ls.lockTogether(some); err == nil {
-			err = run(ls.host, some, ls.take)
+			err = ls.runCalls(some, ls.take)
 		}
 		if err != nil {
 			break
@@ -208,6 +211,12 @@ func (ls *loans) lock(calls []*Call) error {
 		ls.t.queued += max(ls.host.Time()-sent-ls.t.Timeout, 0)
 	}
 	return err
+}
+
+// runCalls is run for the calls of parts.
+func (ls *loans) runCalls(calls []*Call, stops func(*Call) error) error {
+	ls.memory.exposed = ls.memory.exposed || len(calls) > 0
+	return run(ls.host, calls, stops)
 }
 
 // spent returns how long the transaction has run, without its waits for a turn.
@@ -249,7 +258,8 @@ func (ls *loans) partOf(calls []*Call, slot object.Slot) (*part, []*Call) {
 	var keys []wire.AskedKey
 	p := ls.bySlot[slot]
 	if p == nil {
-		p = &part{slot: slot, first: true}
+		p = ls.memory.newPart()
+		p.slot, p.first = slot, true
 		ls.bySlot[slot], ls.parts = p, append(ls.parts, p)
 		p.spare, p.waiting, keys = &p.firstCall, p.firstWant[:0], p.firstKey[:0]
 	}

@@ -211,7 +211,9 @@ func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
 	}
 	first := &calls[0].Step
 	s.template.Patience, s.template.Lasts, s.template.Home, s.template.Heads = first.Patience, first.Lasts, first.Home, first.Heads
-	for i, o := range lock(t.courier, ls.host, calls) {
+	outcomes := lock(t.courier, ls.host, calls)
+	ls.memory.exposed = ls.memory.exposed || s.silent
+	for i, o := range outcomes {
 		if !o.agreed() {
 			left = append(left, calls[i]) // it joins the hold, if there is one
 			continue

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
-	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -24,8 +23,8 @@ type Transaction struct {
 	Timeout               timing.Time    // of a call
 	// Detach begins calls and returns at once. When they have ended, it calls then on another goroutine. If Detach is nil, Run waits for Finish.
 	Detach func(calls []*Call, then func(Host))
-	// Assembly is nil, or an empty assembly for the first attempt.
-	Assembly *dynamo.Assembly
+	// Memory is nil, or empty memory for the first attempt.
+	Memory *Memory
 	// Home is set for the transaction of a dynamo.HomeBatch.
 	Home *Home
 	// Finds is called before keys are locked, except for the first keys of the first attempt. An error ends Run, and nothing was stored.
