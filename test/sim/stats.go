@@ -146,8 +146,8 @@ type Totals struct {
 	contended  uint64 // checks of I62
 	homes      [homeEvents]uint64
 	slotSteps  [wire.SlotConfirm + 1]uint64 // that were done, by kind
-	audits     uint64                     // checks of I44
-	features   [featureCount]uint64       // runs that have each
+	audits     uint64                       // checks of I44
+	features   [featureCount]uint64         // runs that have each
 	effects    [effects]uint64
 	fed        [writeKinds]uint64 // checks of I80
 	once       uint64             // checks of I42 on writes that were evaluated more than once
