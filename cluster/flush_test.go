@@ -45,6 +45,7 @@ func testFlushSkipsEmptyPartitions(t *testing.T) {
 // flush returns how many tombstones a flush has raised.
 func (b *bench) flush(db int) (raised int) {
 	b.t.Helper()
+	synctest.Wait() // a partition that is busy in the background counts as occupied
 	before := b.tombstones()
 	if err := b.node.Flush(keyspace.All, db, quorum.Choice{}); err != nil {
 		b.t.Error(err)

@@ -61,12 +61,12 @@ func killed(t testing.TB, dir string) string {
 	}
 }
 
-// rowFiles lists the names of Pebble's files, and the size of each manifest.
+// rowFiles lists the names of Pebble's files, and the size of each manifest and table.
 func rowFiles(dir string) (files []string) {
 	entries, _ := os.ReadDir(filepath.Join(dir, rowsDir)) // a damaged store may lack the directory
 	for _, e := range entries {
 		files = append(files, e.Name())
-		if info, err := e.Info(); err == nil && strings.HasPrefix(e.Name(), "MANIFEST") {
+		if info, err := e.Info(); err == nil && (strings.HasPrefix(e.Name(), "MANIFEST") || filepath.Ext(e.Name()) == ".sst") {
 			files = append(files, strconv.FormatInt(info.Size(), 10))
 		}
 	}
