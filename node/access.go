@@ -3,15 +3,61 @@ package node
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"strings"
 
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
 	"github.com/rondokv/rondo/server/consistency"
 )
+
+// needsCertificate reports whether the client ports admit only clients with a certificate.
+func needsCertificate(cfg conf.Config) bool { return cfg.TLSRequired && cfg.TLSClientCA != "" }
+
+// newAdminToken leaves a new secret for rondo admin in the data directory, and returns it. It is empty if there is none.
+func (n *Node) newAdminToken() string {
+	if n.admin == "" {
+		return ""
+	}
+	token := rand.Text()
+	if err := engine.WriteNote(n.store, adminapi.TokenFile, token); err != nil {
+		n.log.Warn("rondo admin needs a password on this machine too, because its token cannot be written", "reason", err)
+		return ""
+	}
+	return token
+}
+
+// joinRules sets what a node shows when it joins, and what it demands of joining nodes. A gossip key or a certificate for links is
+// proof enough. See docs/design/access.md#joining-nodes.
+func (n *Node) joinRules(cfg conf.Config, o *peer.Options) error {
+	if cfg.GossipKey != "" || cfg.PeerTLS != "" {
+		return nil
+	}
+	if n.state.Joining() { // a member shows nothing, because it dials whoever asks to join
+		users, err := usersOf(cfg)
+		if err != nil {
+			return err
+		}
+		o.Passwords, _ = acl.NewUsers(acl.Options{Own: users, RequirePass: cfg.RequirePass}).AdminPasswords()
+	}
+	o.Demand = func() (d peer.Demand) {
+		srv := n.serving.Load()
+		switch {
+		case srv == nil:
+			d.Unknown = true
+		case !needsCertificate(*n.settings.current()):
+			d.Passwords, d.Open = server.LoginsOf(srv).AdminPasswords()
+		}
+		return d
+	}
+	return nil
+}
 
 // CheckUsers returns the error for which a node would refuse the rules in the setting users. Package conf does not know their meaning.
 func CheckUsers(cfg conf.Config) error {

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/logging"
 )
 
@@ -71,12 +72,18 @@ func (c *peeked) CloseWrite() error {
 	return nil
 }
 
-// adminTLS returns the TLS configuration of the admin port: the certificate for clients, without asking for theirs.
-func adminTLS(c *credentials) *tls.Config {
+// adminTLS returns the TLS configuration of the admin port: the certificate for clients. If the client ports need a certificate, the
+// port asks for one too. Probes and metrics work without it, so package login decides who needs it.
+func adminTLS(c *credentials, cfg conf.Config) *tls.Config {
 	return &tls.Config{
-		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return &c.config(time.Now()).Certificates[0], nil
+		MinVersion: tls.VersionTLS12,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			now := c.config(time.Now()).Clone()
+			now.NextProtos, now.ClientAuth = []string{"http/1.1"}, tls.NoClientCert
+			if cfg.TLSRequired && now.ClientCAs != nil {
+				now.ClientAuth = tls.VerifyClientCertIfGiven
+			}
+			return now, nil
 		},
 	}
 }

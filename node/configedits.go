@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -30,6 +31,8 @@ const configState = "config-fingerprints"
 type fingerprints struct {
 	Salt string            `json:"salt"`
 	Sums map[string]string `json:"sums"` // by the keys of configValues
+	// Removals says that Sums records removed users. Release 0.8 has kept the last sum of such a user for ever.
+	Removals bool `json:"removals,omitempty"`
 }
 
 func (f fingerprints) of(v configValue) string {
@@ -58,32 +61,58 @@ type configEdits struct {
 // newConfigEdits compares the configuration with the state that save got last. Without that state, nothing counts as edited.
 // REQUIRES: the catalog has only the records of the node's last run.
 func newConfigEdits(cfg conf.Config, o settingsOptions, state []byte, save func([]byte) error) (*configEdits, error) {
-	values, err := configValues(cfg, func(name string) bool { return conf.IsGiven(o.source(name)) })
+	e := &configEdits{cfg: cfg, source: o.source, save: save, log: o.log, pending: map[string]configValue{}, seen: o.records.Snapshot()}
+	if err := json.Unmarshal(state, &e.known); err != nil || e.known.Sums == nil {
+		e.known = fingerprints{Salt: rand.Text(), Sums: map[string]string{}}
+	}
+	first := len(e.known.Sums) == 0
+	var err error
+	e.atStart, err = e.valuesLocked(cfg, func(name string) bool { return conf.IsGiven(o.source(name)) })
 	if err != nil {
 		return nil, err
 	}
-	e := &configEdits{
-		cfg: cfg, source: o.source, save: save, log: o.log, atStart: values, pending: map[string]configValue{}, seen: o.records.Snapshot(),
-	}
-	err = json.Unmarshal(state, &e.known)
-	first := err != nil || e.known.Sums == nil
-	if first {
-		e.known = fingerprints{Salt: rand.Text(), Sums: map[string]string{}}
-	}
-	settled := map[string]configValue{}
-	for key, v := range values {
+	for key, v := range e.atStart {
 		_, overridden := v.override(e.seen)
 		switch {
-		case first || e.isEditLocked(key, v) && !overridden:
-			settled[key] = v
+		case first, key == requirePassKey && e.known.Sums[key] == "", e.isEditLocked(key, v) && (!overridden || e.predatesUserLocked(v)):
+			e.known.Sums[key] = e.known.of(v)
 		case e.isEditLocked(key, v):
 			e.pending[key] = v
 		}
 	}
+	if cfg.RecoverAccess { // neither a temporary password nor the return to the usual one is an edit
+		delete(e.known.Sums, requirePassKey)
+	}
+	e.known.Removals = true
 	e.next = maps.Clone(e.pending)
-	e.settleLocked(settled)
+	e.saveLocked(state)
 	o.records.Watch(e.follow)
 	return e, nil
+}
+
+// valuesLocked is configValues, with the removals of the users that an earlier configuration had.
+func (e *configEdits) valuesLocked(cfg conf.Config, given func(setting string) bool) (map[string]configValue, error) {
+	values, err := configValues(cfg, given)
+	if err != nil {
+		return nil, err
+	}
+	if e.cfg.RecoverAccess {
+		delete(values, requirePassKey)
+	}
+	lost := cfg.File == "" && cfg.RequirePass == "" && cfg.Users == ""
+	for key := range e.known.Sums {
+		if v, ok := removalOf(key); ok && values[key].user == nil {
+			v.implied = lost
+			values[key] = v
+		}
+	}
+	return values, nil
+}
+
+// predatesUserLocked reports whether a value is a removal that release 0.8 has ignored, and a command has created the present user.
+func (e *configEdits) predatesUserLocked(v configValue) bool {
+	u, _ := acl.Recorded(e.seen, v.record)
+	return v.removed && !e.known.Removals && u != nil && !u.FromConfiguration()
 }
 
 func (e *configEdits) isEditLocked(key string, v configValue) bool {
@@ -151,8 +180,13 @@ func (e *configEdits) settleLocked(values map[string]configValue) {
 		delete(e.pending, key)
 	}
 	maps.DeleteFunc(e.next, func(key string, v configValue) bool { return !e.isEditLocked(key, v) })
+	e.saveLocked(nil)
+}
+
+// saveLocked stores the fingerprints, unless they equal the stored state.
+func (e *configEdits) saveLocked(stored []byte) {
 	state, err := json.Marshal(e.known)
-	if err == nil {
+	if err == nil && !bytes.Equal(state, stored) {
 		err = e.save(state)
 	}
 	if err != nil {
@@ -195,7 +229,7 @@ func (e *configEdits) rereadLocked() {
 		return
 	}
 	e.file = now.content
-	values, err := configValues(now.cfg, func(name string) bool { return covered(name) || slices.Contains(now.names, name) })
+	values, err := e.valuesLocked(now.cfg, func(name string) bool { return covered(name) || slices.Contains(now.names, name) })
 	if err == nil {
 		maps.DeleteFunc(values, func(key string, v configValue) bool { return !e.isEditLocked(key, v) })
 		e.next = values
@@ -210,9 +244,6 @@ const publishRetry = time.Second
 
 // trackEdits begins to look for edits of the configuration. REQUIRES: as newConfigEdits.
 func (s *settings) trackEdits(load func(name string) ([]byte, error), save func(name string, state []byte) error) error {
-	if s.own().RecoverAccess {
-		return save(configState, nil) // neither a temporary password nor the return to the usual one is an edit
-	}
 	state, err := load(configState)
 	if err != nil {
 		s.log.Warn("changes of the configuration since the last start do not replace the values of commands", "reason", err)

@@ -70,6 +70,8 @@ func (n *configuredNode) step(t *testing.T, verb, rest string) (err error) {
 		_, err = n.users.Remove(words)
 	case "upgrade":
 		delete(n.disk, configState)
+	case "as-0.8":
+		n.disk[configState] = bytes.Replace(n.disk[configState], []byte(`,"removals":true`), nil, 1)
 	case "fail":
 		n.diskFull.Store(true)
 	case "recover":
@@ -121,31 +123,45 @@ func TestLaterOfConfigurationAndCommandWins(t *testing.T) {
 		user     = "file users: [{name: app, password: a, rules: +get}]; start; "
 		newRules = "file users: [{name: app, password: a, rules: +set}]; "
 		newPass  = "file users: [{name: app, password: c, rules: +get}]; "
+		noUser   = "file maxmemory: 1gb; "
+		// The file is from config import of release 0.8. The hash is that of the password a.
+		imported = "users: [{name: default, rules: 'reset on #ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb ~* +@all'}]\nrequirepass: "
 	)
 	for name, story := range map[string]string{
-		"no edit":              password + "start; start; accepts default b; refuses default a",
-		"edit":                 password + "file requirepass: c; start; accepts default c; refuses default b; set requirepass d; start; accepts default d",
-		"variable":             password + "start RONDO_REQUIREPASS=c; accepts default c; refuses default b",
-		"command after edit":   password + "file requirepass: c; set requirepass d; start; accepts default d; refuses default c",
-		"covered edit":         "file requirepass: x; start RONDO_REQUIREPASS=a; set requirepass b; start RONDO_REQUIREPASS=a; accepts default b",
-		"lost file":            password + "file; start; refuses default a; file requirepass: a; start; refuses default a",
-		"upgrade":              password + "upgrade; start; accepts default b",
-		"recovery":             password + "start RONDO_RECOVER_ACCESS=yes RONDO_REQUIREPASS=c; start; accepts default b",
-		"later attempt":        password + "file requirepass: c; fail; start; start; recover; accepts default c",
-		"rewrite":              password + "rewrite; written requirepass: b; file requirepass: a; start; accepts default a; refuses default b",
-		"rewrite is no edit":   password + "rewrite; setuser default >c <b; rewrite; written requirepass: b; start; refuses default b",
-		"rewrite after unset":  "file maxmemory: 1gb; start; set maxmemory 2gb; rewrite; written 2gb; unset maxmemory; rewrite; written 1gb",
-		"setting":              "file; start; set maxmemory-samples 7; file maxmemory-samples: 5; start; shows maxmemory-samples 5",
-		"new size of a cache":  "file as-cache: 1gb; start; file as-cache: 2gb; start; shows maxmemory 2147483648",
-		"command, then cache":  "file; start; set maxmemory-policy allkeys-lfu; start RONDO_AS_CACHE=1gb; shows maxmemory-policy lfu",
-		"command over a cache": "file as-cache: 1gb; start; set maxmemory 777; file as-cache: 2gb; start; shows maxmemory 777; unset maxmemory; shows maxmemory 2147483648",
-		"rewrite of a cache":   "file as-cache: 1gb; start; set maxmemory 777; rewrite; written as-cache: 1gb; written 777; file maxmemory: 888; start; shows maxmemory 888",
-		"unsafe keyspaces":     "file; start; set keyspaces [{prefix: a, conflict: siblings}]; file keyspaces: []; start; shows keyspaces siblings",
-		"rules of a user":      user + "setuser app >b <a; " + newRules + "start; may app +set; accepts app b; refuses app a",
-		"password of a user":   user + newPass + "setuser app +del; start; may app +del; accepts app c; refuses app a",
-		"user who is off":      user + "setuser app off; " + newPass + "start; refuses app c",
-		"deleted user":         user + "deluser app; " + newRules + "start; refuses app a; " + newPass + "start; accepts app c",
-		"entry of the default": "file; start; setuser default off; file users: [{name: default, level: ONE}]; start; may default ONE; refuses default a",
+		"no edit":                        password + "start; start; accepts default b; refuses default a",
+		"edit":                           password + "file requirepass: c; start; accepts default c; refuses default b; set requirepass d; start; accepts default d",
+		"variable":                       password + "start RONDO_REQUIREPASS=c; accepts default c; refuses default b",
+		"command after edit":             password + "file requirepass: c; set requirepass d; start; accepts default d; refuses default c",
+		"covered edit":                   "file requirepass: x; start RONDO_REQUIREPASS=a; set requirepass b; start RONDO_REQUIREPASS=a; accepts default b",
+		"lost file":                      password + "file; start; refuses default a; file requirepass: a; start; refuses default a",
+		"upgrade":                        password + "upgrade; start; accepts default b",
+		"recovery":                       password + "start RONDO_RECOVER_ACCESS=yes RONDO_REQUIREPASS=c; start; accepts default b",
+		"later attempt":                  password + "file requirepass: c; fail; start; start; recover; accepts default c",
+		"rewrite":                        password + "rewrite; written requirepass: b; file requirepass: a; start; accepts default a; refuses default b",
+		"rewrite is no edit":             password + "rewrite; setuser default >c <b; rewrite; written requirepass: b; start; refuses default b",
+		"rewrite after unset":            "file maxmemory: 1gb; start; set maxmemory 2gb; rewrite; written 2gb; unset maxmemory; rewrite; written 1gb",
+		"setting":                        "file; start; set maxmemory-samples 7; file maxmemory-samples: 5; start; shows maxmemory-samples 5",
+		"new size of a cache":            "file as-cache: 1gb; start; file as-cache: 2gb; start; shows maxmemory 2147483648",
+		"command, then cache":            "file; start; set maxmemory-policy allkeys-lfu; start RONDO_AS_CACHE=1gb; shows maxmemory-policy lfu",
+		"command over a cache":           "file as-cache: 1gb; start; set maxmemory 777; file as-cache: 2gb; start; shows maxmemory 777; unset maxmemory; shows maxmemory 2147483648",
+		"rewrite of a cache":             "file as-cache: 1gb; start; set maxmemory 777; rewrite; written as-cache: 1gb; written 777; file maxmemory: 888; start; shows maxmemory 888",
+		"unsafe keyspaces":               "file; start; set keyspaces [{prefix: a, conflict: siblings}]; file keyspaces: []; start; shows keyspaces siblings",
+		"rules of a user":                user + "setuser app >b <a; " + newRules + "start; may app +set; accepts app b; refuses app a",
+		"password of a user":             user + newPass + "setuser app +del; start; may app +del; accepts app c; refuses app a",
+		"user who is off":                user + "setuser app off; " + newPass + "start; refuses app c",
+		"deleted user":                   user + "deluser app; " + newRules + "start; refuses app a; " + newPass + "start; accepts app c",
+		"removed user":                   user + "setuser app -get; " + noUser + "start; refuses app a; start; refuses app a; " + newPass + "start; accepts app c",
+		"rules after a removal":          user + noUser + "setuser app +del; start; refuses app a",
+		"password after a removal":       user + noUser + "setuser app >b <a; start; accepts app b",
+		"user after a removal":           user + noUser + "start; setuser app on >b; start; accepts app b",
+		"removal of a returned user":     user + "deluser app; " + newPass + "start; " + noUser + "start; refuses app c",
+		"removal that 0.8 ignored":       user + "setuser app +del; as-0.8; " + noUser + "start; refuses app a",
+		"namesake from 0.8":              user + "deluser app; setuser app on >b; as-0.8; " + noUser + "start; start; accepts app b",
+		"removal during a recovery":      user + "setuser app +del; " + noUser + "start RONDO_RECOVER_ACCESS=yes; start; refuses app a",
+		"imported password":              "file " + imported + "a; start; accepts default a; file " + imported + "b; start; accepts default b; refuses default a",
+		"imported password in a record":  "file " + imported + "b; start; setuser default >a >c; start; accepts default c; refuses default a",
+		"return to an imported password": "file " + imported + "b; start; set requirepass a; start; accepts default a; refuses default b",
+		"entry of the default":           "file; start; setuser default off; file users: [{name: default, level: ONE}]; start; may default ONE; refuses default a",
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -217,6 +217,8 @@ type configValue struct {
 	row  conf.Setting // of a setting
 	user *acl.User    // nil for a setting
 	part userPart
+	// removed means that the user's entry is gone. That is an edit of its passwords, so only a later password overtakes it.
+	removed bool
 }
 
 // userPart is a part of a user that is edited by itself. So new rules in the file do not bring back a password that a command has removed.
@@ -226,7 +228,11 @@ type userPart struct {
 	copy func(to, from *acl.User)
 }
 
-const passwordsPart = "passwords"
+const (
+	passwordsPart = "passwords"
+	// requirePassKey is the key of the default user's passwords among the configValues.
+	requirePassKey = acl.PasswordRecord + " " + passwordsPart
+)
 
 func userParts() []userPart {
 	return []userPart{
@@ -258,13 +264,14 @@ func configValues(cfg conf.Config, given func(setting string) bool) (map[string]
 	if err != nil {
 		return nil, err
 	}
-	texts := acl.NewUsers(acl.Options{Own: neutral, RequirePass: cfg.RequirePass})
+	texts := acl.NewUsers(acl.Options{Own: neutral})
 	listsDefault := slices.ContainsFunc(listed, func(u acl.User) bool { return u.Name == acl.DefaultUser })
 	for _, u := range acl.NewUsers(acl.Options{Own: listed, RequirePass: cfg.RequirePass}).All() {
 		for _, part := range userParts() {
 			v := configValue{record: acl.UserRecord + u.Name, text: part.text(texts.Get(u.Name)), user: u, part: part}
 			if u.Name == acl.DefaultUser && part.name == passwordsPart {
 				v.record, v.implied = acl.PasswordRecord, u.NoPass
+				v.text = part.text(withPassword(texts.Get(u.Name), cfg.RequirePass))
 			} else if u.Name == acl.DefaultUser {
 				v.implied = !listsDefault
 			}
@@ -272,6 +279,23 @@ func configValues(cfg conf.Config, given func(setting string) bool) (map[string]
 		}
 	}
 	return values, nil
+}
+
+// withPassword returns a user with one more password, unless that is empty. The fingerprint of requirepass also covers the hashes that
+// it replaces.
+func withPassword(u *acl.User, password string) *acl.User {
+	if password != "" {
+		u, _ = u.Modified([][]byte{[]byte(">" + password)}, acl.Defaults{}) // every password is a valid rule
+	}
+	return u
+}
+
+// removalOf returns the value that stands for the absence of a key of configValues. Only a user's absence has a value: a missing
+// setting or requirepass is no edit.
+func removalOf(key string) (v configValue, ok bool) {
+	record, ofPasswords := strings.CutSuffix(key, " "+passwordsPart)
+	name, ofUser := strings.CutPrefix(record, acl.UserRecord)
+	return configValue{record: record, text: "removed", user: &acl.User{Name: name}, part: userParts()[0], removed: true}, ofUser && ofPasswords
 }
 
 // override returns what commands have made of the value, and whether they have touched its record.
@@ -289,13 +313,15 @@ func (v configValue) override(seen *catalog.Snapshot) (text string, found bool) 
 // putUserParts adds edited parts of one user's record to a change. Only new passwords bring a deleted user back.
 func putUserParts(edits catalog.Edits, seen *catalog.Snapshot, parts []configValue) {
 	record, configured := parts[0].record, parts[0].user
-	u, _ := acl.Recorded(seen, record)
-	if u != nil {
+	switch u, _ := acl.Recorded(seen, record); {
+	case parts[0].removed:
+		acl.PutDeletion(edits, seen, record)
+	case u != nil:
 		for _, v := range parts {
 			v.part.copy(u, configured)
 		}
 		acl.PutUser(edits, seen, record, *u)
-	} else if slices.ContainsFunc(parts, func(v configValue) bool { return v.part.name == passwordsPart }) {
+	case slices.ContainsFunc(parts, func(v configValue) bool { return v.part.name == passwordsPart }):
 		acl.PutUser(edits, seen, record, *configured)
 	}
 }

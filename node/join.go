@@ -233,5 +233,6 @@ func (n *Node) peerOptions(cfg conf.Config, ln net.Listener) (peer.Options, erro
 	if n.peerCerts != nil {
 		o.TLS = n.peerCerts.current.Load()
 	}
-	return o, nil
+	err := n.joinRules(cfg, &o)
+	return o, err
 }

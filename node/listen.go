@@ -52,7 +52,7 @@ func (l *listeners) secure(cfg conf.Config, log *slog.Logger) (c *credentials, e
 		return nil, err
 	}
 	if l.admin != nil {
-		l.admin = newDualListener(l.admin, adminTLS(c), log)
+		l.admin = newDualListener(l.admin, adminTLS(c, cfg), log)
 	}
 	if cfg.TLSAdminRequired {
 		l.adminGuard = requireTLS

@@ -112,7 +112,6 @@ type Node struct {
 	sentinel  sentinelRole
 	outbox    outboxRole
 	schedule  scheduleRole
-	gate      *login.Gate
 	probe     quorumProbe
 	watch     sync.WaitGroup
 	unwatch   context.CancelFunc
@@ -235,7 +234,10 @@ func (n *Node) openAdmin(cfg conf.Config) {
 	storage := repository.OptionsOf(cfg, os.Environ())
 	n.restorer = n.newRestorer(cfg, storage)
 	host, _, _ := net.SplitHostPort(n.advertise) // newServer reports a malformed address
-	n.gate = login.NewGate(n.serving.Load, host)
+	gate := login.NewGate(login.Options{
+		Server: n.serving.Load, Advertised: host, Token: n.newAdminToken(),
+		NeedsCertificate: func() bool { return needsCertificate(*n.settings.current()) },
+	})
 	n.backups = backuprunner.New(backuprunner.Options{
 		Log: n.log, Store: n.store, Name: n.description.Name, Advertise: n.advertise, ClusterName: cfg.ClusterName,
 		Standalone: n.state == nil, Membership: n.connected.Load, Serving: n.servingCore, Restoring: n.restorer.Downloading,
@@ -251,7 +253,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 		Storage:    storage,
 	})
 	n.api = adminhttp.New(adminhttp.Options{
-		Log: n.log, Store: n.store, State: n.state, Meter: n.meter, Gate: n.gate,
+		Log: n.log, Store: n.store, State: n.state, Meter: n.meter, Gate: gate,
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
 		Backups: n.backups, Restorer: n.restorer, BackupTo: cfg.BackupTo, EncryptsBackups: len(storage.PublicKeys) > 0,
 		Membership:  n.connected.Load,
@@ -263,7 +265,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 
 		NeedsLocalQuorum: func() bool { return needsLocalQuorum(n.settings.current()) },
 	})
-	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Gate: n.gate})
+	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Gate: gate})
 }
 
 // servingCore returns nil until the node serves clients.

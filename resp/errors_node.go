@@ -85,16 +85,21 @@ func Unavailable(a Acks, clusterPort bool) Error {
 // NoMajority answers an operation at LINEAR that has run out of time before it
 // stored anything. Its prefix is that of Unavailable.
 func NoMajority(clusterPort bool) Error {
-	const text = "UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored"
-	if clusterPort {
-		return "CLUSTERDOWN " + text
-	}
-	return text
+	return retryable("UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored", clusterPort)
 }
 
 // TimeUnconfirmed refuses an operation on a node that has had to guess the time. Its prefix is that of Unavailable.
 func TimeUnconfirmed(clusterPort bool) Error {
-	const text = "UNAVAILABLE no majority of the members has confirmed the time since this node started. Start more members, or correct their clocks"
+	return retryable("UNAVAILABLE no majority of the members has confirmed the time since this node started. Start more members, or correct their clocks", clusterPort)
+}
+
+// UsersUnconfirmed refuses a command on a node that may have missed the revocation of its user. Its prefix is that of Unavailable.
+func UsersUnconfirmed(clusterPort bool) Error {
+	return retryable("UNAVAILABLE this node has reached no majority since its start, so its users may be out of date. "+
+		"It serves only users and prefixes with a configured level below QUORUM", clusterPort)
+}
+
+func retryable(text Error, clusterPort bool) Error {
 	if clusterPort {
 		return "CLUSTERDOWN " + text
 	}

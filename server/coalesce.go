@@ -52,7 +52,7 @@ func (s *session) coalesce(cmds [][][]byte) int {
 
 // mayJoin reports whether commands have to be looked at only for what they do with keys.
 func (s *session) mayJoin() bool {
-	return s.login.Authenticated() && s.reply == replyOn && !s.tx.open && s.exec.Tracking == nil && !s.out.box.IsOpen() &&
+	return s.login.Authenticated() && !s.login.Unconfirmed() && s.reply == replyOn && !s.tx.open && s.exec.Tracking == nil && !s.out.box.IsOpen() &&
 		!s.atReplica() && !s.out.gone && !s.srv.pause.on.Load() && !s.srv.monitors.Active() && !s.exec.Topology.Disputed.Has(s.db)
 }
 

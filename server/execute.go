@@ -206,6 +206,8 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 		return e, resp.NotSupported(e.cmd.Name, e.refused)
 	case s.tx.open && e.cmd.Is(resp.NoMulti) && !e.inMulti:
 		return e, resp.ErrNotAllowedMulti
+	case s.login.Unconfirmed() && e.touchesData() && !s.needsNoMajority(e, args):
+		return e, resp.UsersUnconfirmed(s.port == clusterMode)
 	case !s.login.Unrestricted():
 		if bad := s.checkRights(e, args); bad != "" {
 			return e, bad

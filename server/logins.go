@@ -23,7 +23,10 @@ type Logins struct{ srv *Server }
 func LoginsOf(s *Server) Logins { return Logins{s} }
 
 // Needed reports whether people must log in: the default user has a password or is off, or there are other users.
-func (l Logins) Needed() bool { return !l.srv.users.Open() || l.srv.users.Count() > 1 }
+func (l Logins) Needed() bool { return l.srv.users.Restricted() }
+
+// AdminPasswords is acl.Users.AdminPasswords.
+func (l Logins) AdminPasswords() (hashes [][]byte, open bool) { return l.srv.users.AdminPasswords() }
 
 // Admits reports whether protected mode allows an address.
 func (l Logins) Admits(remote string) bool { return !l.srv.protects(textAddr(remote)) }
@@ -85,6 +88,12 @@ func (l *Login) resume(as *acl.Login) bool {
 	return !l.ended.Load()
 }
 
+// Unconfirmed reports whether the node may have missed the revocation of this login. The user may then see no keys.
+func (l *Login) Unconfirmed() bool {
+	var as acl.Login
+	return l.resume(&as) && as.Unconfirmed()
+}
+
 // May is MayIn for database 0, or for a command that uses no database.
 func (l *Login) May(words ...string) bool { return l.MayIn(0, words...) }
 
@@ -93,7 +102,7 @@ func (l *Login) MayIn(db uint8, words ...string) bool {
 	var as acl.Login
 	args := argsOf(words)
 	e := l.entryOf(args)
-	return e != nil && l.resume(&as) && as.Rights().In(db).Check(e.cmd, args).Reason == rights.Allowed
+	return e != nil && l.resume(&as) && !(as.Unconfirmed() && e.touchesData()) && as.Rights().In(db).Check(e.cmd, args).Reason == rights.Allowed
 }
 
 // Authorize reports whether the user has the right to a command without keys, named as in an ACL rule: "acl|list". The server need not
@@ -107,13 +116,13 @@ func (l *Login) Authorize(name string) bool {
 // MayReadIn reports whether the user may read a key of a database with some command.
 func (l *Login) MayReadIn(db uint8, key []byte) bool {
 	var as acl.Login
-	return l.resume(&as) && as.Rights().In(db).MayReadKey(key, l.readers())
+	return l.resume(&as) && !as.Unconfirmed() && as.Rights().In(db).MayReadKey(key, l.readers())
 }
 
 // MayReadAll reports whether the user may read every key of every database with some command.
 func (l *Login) MayReadAll() bool {
 	var as acl.Login
-	return l.resume(&as) && as.Rights().MayReadAnyKey(l.readers())
+	return l.resume(&as) && !as.Unconfirmed() && as.Rights().MayReadAnyKey(l.readers())
 }
 
 // readers returns the commands that only read keys.

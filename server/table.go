@@ -20,6 +20,8 @@ type row struct {
 	free bool
 	// prepares: the command may change how later commands on keys run, or who gets their messages. See execution.
 	prepares bool
+	// reveals: the reply or its pushes can name keys, although no category of the command says so.
+	reveals bool
 	// changesScripts: the command may change the code that EVALSHA or FCALL runs.
 	changesScripts bool
 	// allKeys: the command lists, counts or deletes all keys, and a script can run it.
@@ -111,10 +113,10 @@ func keyspaceRows() []row {
 
 func adminRows() []row {
 	return []row{
-		{name: "debug", run: debugCommand},
+		{name: "debug", run: debugCommand, reveals: true},
 		{name: "info", run: infoCommand},
 		{name: "lastsave", run: lastsaveCommand, free: true},
-		{name: "monitor", run: monitorCommand},
+		{name: "monitor", run: monitorCommand, reveals: true},
 		{name: "role", run: roleCommand, free: true},
 		{name: "shutdown", run: shutdownCommand},
 	}
@@ -130,7 +132,7 @@ func containerRows() []row {
 		{name: "acl|help", run: helpCommand},
 		{name: "acl|list", run: aclList},
 		{name: "acl|load", refused: whyACLFile},
-		{name: "acl|log", run: aclLog},
+		{name: "acl|log", run: aclLog, reveals: true},
 		{name: "acl|save", refused: whyACLFile},
 		{name: "acl|setuser", run: aclSetUser, prepares: true},
 		{name: "acl|users", run: aclUsers},
@@ -151,7 +153,7 @@ func containerRows() []row {
 		{name: "client|reply", run: clientReply},
 		{name: "client|setinfo", run: clientSetInfo},
 		{name: "client|setname", run: clientSetName},
-		{name: "client|tracking", run: clientTracking, prepares: true},
+		{name: "client|tracking", run: clientTracking, prepares: true, reveals: true},
 		{name: "client|trackinginfo", run: clientTrackingInfo},
 		{name: "client|unblock", run: clientUnblock},
 		{name: "client|unpause", run: clientUnpause},
@@ -226,7 +228,7 @@ func containerRows() []row {
 
 		{name: "object|help", run: helpCommand}, // the other subcommands are operations on a key
 
-		{name: "slowlog|get", run: slowlogGet},
+		{name: "slowlog|get", run: slowlogGet, reveals: true},
 		{name: "slowlog|help", run: helpCommand},
 		{name: "slowlog|len", run: slowlogLen},
 		{name: "slowlog|reset", run: slowlogReset},

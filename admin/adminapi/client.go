@@ -11,6 +11,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -26,6 +28,12 @@ const DefaultAddr = "127.0.0.1:18379"
 
 // Header must be set in every POST. Web pages of other origins cannot set it, so a browser cannot be tricked into changing a cluster.
 const Header = "Rondo-Admin"
+
+// TokenFile is the file in a node's data directory whose content, sent as TokenHeader, replaces a login on the node's machine.
+const (
+	TokenFile   = "admin-token"
+	TokenHeader = "Rondo-Token"
+)
 
 // ChangeTimeout is how long a node waits for the outcome of a Change.
 const ChangeTimeout = 25 * time.Second
@@ -48,7 +56,8 @@ const (
 type Client struct {
 	Addr     string // any port of the node as host:port, a host, or a URL: http or https for the admin port, redis or rediss
 	User     string // empty: the default user
-	Password string // of that user; a POST from another machine needs it
+	Password string // of that user
+	Dir      string // the node's data directory, for its TokenFile; may be empty
 	Trust    Trust
 	Flags    string // the flags with which the user has chosen the node, each after a space; see Suggest
 
@@ -164,6 +173,7 @@ func (c Client) sendTo(ctx context.Context, u url.URL, method, path string, body
 		req.Header.Set(Header, "1")
 		req.Header.Set("Content-Type", "application/json")
 		SetCredentials(req, c.User, c.Password)
+		req.Header.Set(TokenHeader, c.token())
 	}
 	client, err := c.httpClient(u)
 	if err != nil {
@@ -184,6 +194,15 @@ func (c Client) sendTo(ctx context.Context, u url.URL, method, path string, body
 		return reply{}, &SetupError{fmt.Errorf("--addr %s: this admin port requires TLS. Give the cluster's ca.crt with --cacert, or a node's configuration file with --config", c.Addr)}
 	}
 	return reply{res.StatusCode, res.Status, text, res.Header.Get(CodeHeader)}, nil
+}
+
+// token returns the node's present token; empty if this user cannot read it. Each start of the node makes a new token.
+func (c Client) token() string {
+	if c.Dir == "" {
+		return ""
+	}
+	token, _ := os.ReadFile(filepath.Join(c.Dir, TokenFile)) // the password may still work
+	return string(token)
 }
 
 // URL returns the scheme of the admin port, and the host:port that Addr names. Locate returns the admin port itself.

@@ -13,11 +13,13 @@ import (
 	"time"
 )
 
-// Trust says how a Client verifies a node's certificate. A Client with any Trust uses TLS, and never plain HTTP.
+// Trust says how a Client verifies a node's certificate, and which certificate it shows. A Client with any Trust uses TLS, and never plain HTTP.
 type Trust struct {
 	CAFile string // the authorities in PEM; empty: those of the system
 	// CertFile is the node's own tls.cert. A node that presents this certificate is trusted at any address, whoever has signed it.
 	CertFile string
+	// ClientCert and ClientKey are the PEM files of a certificate to show to the node; empty: none.
+	ClientCert, ClientKey string
 }
 
 // config returns the TLS configuration for a connection to host.
@@ -31,6 +33,13 @@ func (t Trust) config(host string) (*tls.Config, error) {
 		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(text) {
 			return nil, fmt.Errorf("--cacert %s: the file holds no certificate in PEM", t.CAFile)
 		}
+	}
+	if t.ClientCert != "" || t.ClientKey != "" {
+		pair, err := tls.LoadX509KeyPair(t.ClientCert, t.ClientKey)
+		if err != nil {
+			return nil, fmt.Errorf("--cert and --key: %w", err)
+		}
+		c.Certificates = []tls.Certificate{pair}
 	}
 	if t.CertFile == "" {
 		return c, nil

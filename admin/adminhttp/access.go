@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/admin/login"
@@ -14,28 +15,31 @@ import (
 // privilege is what a route demands of its caller. The ACL has no rules for routes, so commands of the same power stand for each route.
 type privilege struct {
 	commands []string
-	allData  bool   // it needs the right to read all keys, and a login even from this machine
+	allData  bool   // it needs the right to read all keys, and a password if any user has one
 	refusal  string // the reply to a caller who has not logged in
 }
 
 const (
-	loginAdvice = "give --password, --config or RONDO_REQUIREPASS, and --user to log in as another user"
-	remoteText  = "admin commands from another machine need the node's requirepass or a user's password, and so do commands through a proxy: " +
-		loginAdvice + ". A node without passwords accepts them only from its own machine, at 127.0.0.1"
+	ownerAdvice     = "run the command on the node's machine with sudo, or with --config and the node's file"
+	loginAdvice     = "give --password or RONDO_REQUIREPASS, and --user to log in as another user. Or " + ownerAdvice
+	loginText       = "this admin command needs the node's requirepass or a user's password: " + loginAdvice
+	unconfirmedText = "this node has reached no majority since its start, so its users may be out of date: " + ownerAdvice
+	remoteAdvice    = "Without a password, a node accepts admin commands only from its own machine, at 127.0.0.1 and without a proxy"
 )
 
 var (
-	toOperate = privilege{commands: []string{"cluster|forget"}, refusal: remoteText}
-	toBackUp  = privilege{commands: []string{"bgsave"}, refusal: remoteText}
+	toOperate = privilege{commands: []string{"cluster|forget"}, refusal: loginText}
+	toBackUp  = privilege{commands: []string{"bgsave"}, refusal: loginText}
+	toProfile = privilege{commands: []string{"slowlog|get"}, refusal: "profiles need a login: write http://default:PASSWORD@127.0.0.1:PORT/debug/pprof/"}
 	// A backup has all keys and the hashes of all passwords, and the caller may be able to read the chosen place.
 	toChooseRepository = privilege{
 		commands: []string{"bgsave", "sync", "acl|list"}, allData: true,
-		refusal: "a repository other than the node's backup.to needs its requirepass or a user's password, even from this machine: " + loginAdvice,
+		refusal: "a repository other than the node's backup.to needs its requirepass or a user's password: " + loginAdvice,
 	}
 	// A restore replaces all keys and all users. Only ACL SETUSER, which can grant every right, is as powerful.
 	toRestore = privilege{
 		commands: []string{"acl|setuser"}, allData: true,
-		refusal: "a restore needs the node's requirepass or a user's password, even from this machine: " + loginAdvice,
+		refusal: "a restore needs the node's requirepass or a user's password: " + loginAdvice,
 	}
 )
 
@@ -43,9 +47,9 @@ var errNoPassword = errors.New("--user needs that user's password: give --passwo
 
 // caller is the sender of one request.
 type caller struct {
-	user  *server.Login // nil exactly if err is set
+	owner bool          // see login.Gate.IsOwner; the other fields are then zero
+	user  *server.Login // nil if err is set
 	err   error
-	named bool // the request names its user, so that only this user's rights count
 	local bool // see login.Gate.IsLocal
 	open  bool // the node has neither passwords nor users
 }
@@ -54,8 +58,11 @@ type caller struct {
 func (api *API) callerOf(r *http.Request) caller {
 	gate := api.node.Gate
 	user, password := adminapi.Credentials(r)
-	c := caller{named: user != "", local: gate.IsLocal(r)}
-	if c.named || password != "" {
+	if user == "" && gate.IsOwner(r, r.Header.Get(adminapi.TokenHeader)) { // a request that names a user has only that user's rights
+		return caller{owner: true}
+	}
+	c := caller{local: gate.IsLocal(r)}
+	if user != "" || password != "" {
 		c.user, c.err = gate.LogIn(r, user, password)
 	} else {
 		c.user, c.err = gate.Default(r)
@@ -70,12 +77,14 @@ func (api *API) callerOf(r *http.Request) caller {
 // check returns nil if the caller has a privilege.
 func (c caller) check(p privilege) error {
 	switch {
-	case c.local && !c.named && !p.allData:
+	case c.owner:
 		return nil
 	case c.err != nil:
 		return c.explain(p.refusal)
 	case c.user.NoPassword() && !c.local:
-		return errors.New(p.refusal)
+		return errors.New(p.refusal + ". " + remoteAdvice)
+	case p.allData && c.user.Unconfirmed():
+		return errors.New(unconfirmedText)
 	case c.user.NoPassword() && p.allData && !c.open:
 		return errors.New(p.refusal + ". If no administrator has a password yet, create a user: redis-cli ACL SETUSER admin on '>PASSWORD' '~*' +@all")
 	}
@@ -96,8 +105,12 @@ func (c caller) explain(refusal string) error {
 	switch {
 	case errors.Is(c.err, login.ErrTooMany), errors.Is(c.err, login.ErrStarting), errors.Is(c.err, errNoPassword):
 		return c.err
+	case errors.Is(c.err, login.ErrCertificate):
+		return fmt.Errorf("%w: give --cacert, --cert and --key, or %s", c.err, ownerAdvice)
 	case errors.Is(c.err, resp.ErrWrongPass):
 		return errors.New("the password is wrong, or the user is off; " + refusal)
+	case errors.Is(c.err, resp.ErrProtected), errors.Is(c.err, login.ErrForeignHost):
+		return errors.New(refusal + ". " + remoteAdvice)
 	}
 	return errors.New(refusal)
 }
@@ -112,7 +125,9 @@ func (api *API) authorize(w http.ResponseWriter, r *http.Request, p privilege) (
 		c = api.callerOf(r)
 		err = c.check(p)
 	}
-	if err != nil {
+	if state, _ := api.progress(); errors.Is(err, login.ErrStarting) && state != adminapi.StateFormed {
+		http.Error(w, noRingText(state), http.StatusConflict) // waiting would not help
+	} else if err != nil {
 		refuse(w, err)
 	}
 	return c, err == nil
@@ -126,6 +141,25 @@ func (api *API) requiring(p privilege, next http.HandlerFunc) http.HandlerFunc {
 			next(w, r)
 		}
 	}
+}
+
+// GuardProfiles lets only operators on this machine reach Go's profiles, which can show keys and the command line.
+func (api *API) GuardProfiles(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var err error
+		switch {
+		case !strings.HasPrefix(r.URL.Path, "/debug/"):
+		case !api.node.Gate.IsLocal(r):
+			err = errors.New("profiles are shown only on the node's own machine: ask 127.0.0.1, without a proxy")
+		default:
+			err = api.callerOf(r).check(toProfile)
+		}
+		if err != nil {
+			refuse(w, err)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 func refuse(w http.ResponseWriter, err error) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/admin/adminapi"
-	"github.com/rondokv/rondo/admin/login"
 )
 
 // wantRoutes checks which routes accept each visit. The bodies are invalid, so that no backup or restore begins.
@@ -23,7 +22,7 @@ func (r *rig) wantRoutes(cases map[visit]string) {
 			{"POST", "order", 0}, {"POST", "repair", 0}, {"POST", "scrub", 0}, {"POST", "audit", 0}, {"POST", "tier/recall", 0}, {"POST", "tier/resume", 0}, {"POST", "backup", 0},
 			{"POST", "backup?foreign", adminapi.BackupRequest{Name: "bad name", To: r.t.TempDir()}}, {"POST", "restore", 0}, {"GET", "activity", 0},
 		} {
-			r.api.node.Gate = login.NewGate(r.api.node.Server, "db1") // without the failures so far
+			r.api.node.Gate = newGate(r.api.node.Server, r.needsCertificate) // without the failures so far
 			w := r.send(v, route.method, "/admin/"+route.name, route.body)
 			if w.Code != http.StatusForbidden {
 				got = append(got, route.name)
@@ -65,18 +64,22 @@ func TestAccessFollowsTheACL(t *testing.T) {
 	r.do("ACL SETUSER app on >pw ~* +@all -@admin")
 	r.do("ACL SETUSER tenant on >pw ~tenant:* +@all")
 	r.wantRoutes(map[visit]string{
-		{from: loopback}:                                            localRoutes,
-		{from: loopback, password: "old"}:                           localRoutes,
-		{from: loopback, host: "proxy.example"}:                     "",
-		{from: loopback, host: "proxy.example", password: "secret"}: allRoutes,
-		{from: loopback, user: "app", password: "pw"}:               "activity",
-		{from: loopback, user: "cron", password: "secret"}:          "",
-		{from: elsewhere}:                                           "",
-		{from: elsewhere, password: "pw"}:                           "",
-		{from: elsewhere, password: "secret"}:                       allRoutes,
-		{from: elsewhere, password: "secret", noHeader: true}:       "",
-		{from: elsewhere, user: "cron", password: "pw"}:             "backup activity",
-		{from: elsewhere, user: "tenant", password: "pw"}:           localRoutes + " activity",
+		{from: loopback}:                                               "",
+		{from: loopback, password: "old"}:                              "",
+		{from: loopback, password: "old", token: ownToken}:             allRoutes,
+		{from: loopback, token: "of an earlier start"}:                 "",
+		{from: loopback, token: ownToken, user: "app", password: "pw"}: "activity",
+		{from: elsewhere, token: ownToken}:                             "",
+		{from: loopback, host: "proxy.example"}:                        "",
+		{from: loopback, host: "proxy.example", password: "secret"}:    allRoutes,
+		{from: loopback, user: "app", password: "pw"}:                  "activity",
+		{from: loopback, user: "cron", password: "secret"}:             "",
+		{from: elsewhere}:                                              "",
+		{from: elsewhere, password: "pw"}:                              "",
+		{from: elsewhere, password: "secret"}:                          allRoutes,
+		{from: elsewhere, password: "secret", noHeader: true}:          "",
+		{from: elsewhere, user: "cron", password: "pw"}:                "backup activity",
+		{from: elsewhere, user: "tenant", password: "pw"}:              localRoutes + " activity",
 	})
 	log := r.do("ACL LOG 100")
 	if !strings.Contains(log, "\nauth\r") || !strings.Contains(log, "\ncluster|forget\r") {
@@ -88,12 +91,35 @@ func TestAccessFollowsTheACL(t *testing.T) {
 	}
 	r.do("ACL SETUSER default off")
 	r.wantRoutes(map[visit]string{
-		{from: loopback, password: "secret"}:               localRoutes,
+		{from: loopback, password: "secret"}:               "",
+		{from: loopback, token: ownToken}:                  allRoutes,
 		{from: elsewhere, password: "secret"}:              "",
 		{from: elsewhere, user: "ops:1%", password: "p:w"}: allRoutes,
 	})
 	r.do("ACL SETUSER default on -@admin")
 	r.wantRoutes(map[visit]string{{from: elsewhere, password: "secret"}: "activity"})
+}
+
+func TestAccessWithCertificates(t *testing.T) {
+	r := newRig(t, "secret")
+	r.needsCertificate = true
+	r.wantRoutes(map[visit]string{
+		{from: loopback, password: "secret"}:                  "",
+		{from: loopback, certified: true}:                     "",
+		{from: loopback, password: "secret", certified: true}: allRoutes,
+		{from: loopback, token: ownToken}:                     allRoutes,
+	})
+}
+
+func TestProfilesNeedALocalLogin(t *testing.T) {
+	r := newRig(t, "secret")
+	for v, allowed := range map[visit]bool{
+		{from: loopback}: false, {from: loopback, password: "secret"}: true, {from: elsewhere, password: "secret"}: false,
+	} {
+		if w := r.send(v, "GET", "/debug/pprof/cmdline", 0); (w.Code != http.StatusForbidden) != allowed {
+			t.Errorf("%+v gets %d", v, w.Code)
+		}
+	}
 }
 
 func TestWrongPasswordsAreSlowed(t *testing.T) {

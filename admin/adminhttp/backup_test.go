@@ -37,7 +37,7 @@ func TestBackupPathsNeedThePassword(t *testing.T) {
 		name, from, password string
 		shown                bool
 	}{
-		{"same machine", "127.0.0.1:5000", "", true},
+		{"same machine", "127.0.0.1:5000", "", false},
 		{"password", "192.0.2.1:5000", "secret", true},
 		{"the host that started it", "192.0.2.7:5000", "", true},
 		{"no password", "192.0.2.1:5000", "", false},

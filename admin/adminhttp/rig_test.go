@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -32,10 +34,11 @@ const operationTimeout = 5 * time.Minute
 
 // rig is a standalone node with the admin API, and one client of the default user.
 type rig struct {
-	t      testing.TB
-	dir    string
-	api    *API
-	client net.Conn
+	needsCertificate bool
+	t                testing.TB
+	dir              string
+	api              *API
+	client           net.Conn
 }
 
 func must[T any](value T, err error) T {
@@ -67,7 +70,7 @@ func newRig(t testing.TB, requirePass string) *rig {
 	r := &rig{t: t, dir: dir, client: must(net.Dial("tcp", ln.Addr().String()))}
 	r.api = New(Options{
 		Log: slog.New(slog.DiscardHandler), Store: store, Core: func() *cluster.Node { return core }, Server: serving,
-		Gate: login.NewGate(serving, "db1"),
+		Gate: newGate(serving, false),
 		Backups: backuprunner.New(backuprunner.Options{
 			Log: slog.New(slog.DiscardHandler), Store: store, Standalone: true, Serving: func() *cluster.Node { return core },
 			Backup: backup.Taking{Dir: dir}, BackupRate: func() int64 { return 0 },
@@ -105,8 +108,14 @@ const loopback, elsewhere = "127.0.0.1:5000", "192.0.2.1:5000"
 
 // visit describes a request that is made in process. Its addresses are only texts.
 type visit struct {
-	from, host, user, password string
-	noHeader                   bool
+	from, host, user, password, token string
+	noHeader, certified               bool
+}
+
+const ownToken = "from the data directory"
+
+func newGate(serving func() *server.Server, needsCertificate bool) *login.Gate {
+	return login.NewGate(login.Options{Server: serving, Advertised: "db1", Token: ownToken, NeedsCertificate: func() bool { return needsCertificate }})
 }
 
 func (r *rig) send(v visit, method, path string, body any) *httptest.ResponseRecorder {
@@ -116,8 +125,12 @@ func (r *rig) send(v visit, method, path string, body any) *httptest.ResponseRec
 		req.Header.Set(adminapi.Header, "1")
 	}
 	adminapi.SetCredentials(req, v.user, v.password)
+	req.Header.Set(adminapi.TokenHeader, v.token)
+	if v.certified {
+		req.TLS = &tls.ConnectionState{VerifiedChains: make([][]*x509.Certificate, 1)}
+	}
 	mux := http.NewServeMux()
 	r.api.Register(mux)
-	mux.ServeHTTP(w, req)
+	r.api.GuardProfiles(mux).ServeHTTP(w, req)
 	return w
 }

@@ -195,6 +195,8 @@ func (api *API) getActivity(w http.ResponseWriter, r *http.Request) {
 	}
 	c := api.callerOf(r)
 	switch {
+	case c.owner:
+		writeCompact(w, api.Activity(r.Context()))
 	case errors.Is(c.err, resp.ErrProtected), errors.Is(c.err, login.ErrForeignHost), c.err == nil && c.user.NoPassword() && !c.local:
 		http.Error(w, activityLocalText, http.StatusForbidden)
 	case c.err != nil:

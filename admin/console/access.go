@@ -16,6 +16,8 @@ const (
 		"Set requirepass, or use an SSH tunnel."
 	hostText = "Without a password, keys and clients are shown only at the node's own address. " +
 		"Open the console by its IP address or as localhost, or set requirepass."
+	certificateText = "This node shows keys and clients only to a visitor with a client certificate. " +
+		"Add one to the browser, and open the console with https://."
 )
 
 // visitor is the sender of one request.
@@ -29,11 +31,10 @@ type visitor struct {
 func (v visitor) locked() bool { return v.loginNeeded && v.login == nil }
 
 func (c *Console) visitorOf(r *http.Request, now time.Time) visitor {
-	srv := c.node.Server()
-	if srv == nil {
-		return visitor{refused: &refusal{http.StatusServiceUnavailable, startingText}}
+	if err := c.node.Gate.Admits(r); err != nil {
+		return visitor{refused: loginRefusal(err)}
 	}
-	logins := server.LoginsOf(srv)
+	logins := server.LoginsOf(c.node.Server())
 	// Default comes first: if users appear between the two calls, the request needs a session.
 	user, err := c.node.Gate.Default(r)
 	switch {
@@ -55,6 +56,8 @@ func loginRefusal(err error) *refusal {
 		return &refusal{http.StatusServiceUnavailable, startingText}
 	case errors.Is(err, login.ErrTooMany):
 		return &refusal{http.StatusTooManyRequests, "Too many logins have failed. Try again in a few seconds."}
+	case errors.Is(err, login.ErrCertificate):
+		return &refusal{http.StatusForbidden, certificateText}
 	case errors.Is(err, login.ErrForeignHost):
 		return &refusal{http.StatusForbidden, hostText}
 	case errors.Is(err, resp.ErrProtected):

@@ -67,7 +67,8 @@ func newRig(t *testing.T, protected bool) *rig {
 		Log: slog.New(slog.DiscardHandler), Store: store, Meter: usage.New(store, dir, time.Minute), Core: func() *cluster.Node { return core }, Server: serving,
 		Backups: backuprunner.New(backuprunner.Options{Store: store}),
 	})
-	r.console = New(Options{API: api, Server: serving, Gate: login.NewGate(serving, "node1.example")})
+	gate := login.NewGate(login.Options{Server: serving, Advertised: "node1.example", NeedsCertificate: func() bool { return false }})
+	r.console = New(Options{API: api, Server: serving, Gate: gate})
 	r.console.Register(r.mux)
 	r.client = must(net.Dial("tcp", ln.Addr().String()))
 	srv := r.srv

@@ -1,6 +1,7 @@
 package login
 
 import (
+	"crypto/subtle"
 	"errors"
 	"hash/maphash"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -23,17 +25,27 @@ var (
 	ErrStarting    = errors.New("the node does not serve clients yet, so it cannot check a login: try again when it is ready")
 	ErrTooMany     = errors.New("too many logins from this address have failed: check the password, and try again in a few seconds")
 	ErrForeignHost = errors.New("a login without a password needs the node's own address")
+	ErrCertificate = errors.New("this node admits only clients with a certificate (settings tls.client-ca and tls.required)")
 )
 
 // maxKnownWrong is how many failed logins a Gate recognises. At the limit it forgets the oldest.
 const maxKnownWrong = 256
 
+// Options are the parts of a node that a Gate uses.
+type Options struct {
+	Server     func() *server.Server // returns nil until the node serves clients
+	Advertised string                // the node's host
+	// Token is the secret in the node's data directory; empty: there is none.
+	Token string
+	// NeedsCertificate reports whether the client ports admit only clients with a certificate.
+	NeedsCertificate func() bool
+}
+
 // Gate checks the logins at the admin port of one node. It is safe for concurrent use.
 type Gate struct {
-	server     func() *server.Server
-	advertised string
-	machine    string
-	seed       maphash.Seed
+	node    Options
+	machine string
+	seed    maphash.Seed
 
 	// mu is held while a password is checked, so parallel guesses gain nothing, and parallel correct logins cost nothing.
 	mu      sync.Mutex
@@ -43,18 +55,36 @@ type Gate struct {
 	knownWrong []uint64 // hashes of address, user and password; oldest first
 }
 
-// NewGate returns the gate of a node that advertises host. serving returns nil until the node serves clients.
-func NewGate(serving func() *server.Server, host string) *Gate {
+// NewGate returns the gate of a node.
+func NewGate(o Options) *Gate {
 	machine, _ := os.Hostname() // without it, the machine's name counts as foreign
-	return &Gate{server: serving, advertised: host, machine: machine, seed: maphash.MakeSeed()}
+	return &Gate{node: o, machine: machine, seed: maphash.MakeSeed()}
+}
+
+// IsOwner reports whether a request comes from this machine, and has the token from the node's data directory. Its sender can read all
+// data there, so a login would protect nothing. The token in a copy of the directory is of no use on another machine.
+func (g *Gate) IsOwner(r *http.Request, token string) bool {
+	here := Remote(r).IsLoopback() || Remote(r).IsValid() && Remote(r) == local(r).Addr().Unmap()
+	return here && !isForwarded(r) && token != "" && subtle.ConstantTimeCompare([]byte(token), []byte(g.node.Token)) == 1
+}
+
+// Admits returns the error for which a request may not use any login; nil if it may.
+func (g *Gate) Admits(r *http.Request) error {
+	switch {
+	case g.node.Server() == nil:
+		return ErrStarting
+	case g.node.NeedsCertificate() && (r.TLS == nil || len(r.TLS.VerifiedChains) == 0):
+		return ErrCertificate
+	}
+	return nil
 }
 
 // LogIn checks a password as AUTH does. An empty user is the default user.
 func (g *Gate) LogIn(r *http.Request, user, password string) (*server.Login, error) {
-	srv := g.server()
-	if srv == nil {
-		return nil, ErrStarting
+	if err := g.Admits(r); err != nil {
+		return nil, err
 	}
+	srv := g.node.Server()
 	from, now := Remote(r), time.Now()
 	sum := maphash.Comparable(g.seed, [3]string{from.String(), user, password})
 	g.mu.Lock()
@@ -86,10 +116,10 @@ func (g *Gate) LogIn(r *http.Request, user, password string) (*server.Login, err
 
 // Default returns the login of a request without a password, if the default user needs none.
 func (g *Gate) Default(r *http.Request) (*server.Login, error) {
-	srv := g.server()
-	if srv == nil {
-		return nil, ErrStarting
+	if err := g.Admits(r); err != nil {
+		return nil, err
 	}
+	srv := g.node.Server()
 	l, err := server.LoginsOf(srv).Default(r.RemoteAddr)
 	if err != nil {
 		return nil, err
@@ -162,6 +192,12 @@ func Remote(r *http.Request) netip.Addr {
 	return remote.Addr().Unmap()
 }
 
+// local returns the address at which a request has arrived; the zero address if it is not known.
+func local(r *http.Request) netip.AddrPort {
+	at, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	return at.AddrPort()
+}
+
 // IsLocal reports whether a program on this machine has sent a request on its own behalf. A reverse proxy also connects from loopback,
 // and so does a browser that shows a stranger's page. They differ in the header Host, or in the headers that proxies add.
 func (g *Gate) IsLocal(r *http.Request) bool {
@@ -177,9 +213,8 @@ func (g *Gate) IsLocal(r *http.Request) bool {
 		return true
 	}
 	// The node's name may resolve to loopback. A proxy on this machine has the same name, but another port.
-	listener, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-	return (strings.EqualFold(host, g.advertised) || strings.EqualFold(host, g.machine)) &&
-		listener != nil && strings.HasSuffix(listener.String(), ":"+target.Port())
+	return (strings.EqualFold(host, g.node.Advertised) || strings.EqualFold(host, g.machine)) &&
+		target.Port() == strconv.Itoa(int(local(r).Port()))
 }
 
 func isForwarded(r *http.Request) bool {
@@ -197,16 +232,5 @@ func (g *Gate) isOwnHost(r *http.Request) bool {
 	if r.Host == "" {
 		return !r.ProtoAtLeast(1, 1) // a script: HTTP/1.0 needs no Host, but every browser sends it
 	}
-	return strings.EqualFold(host, "localhost") || strings.EqualFold(host, g.advertised) || g.IsLocal(r)
-}
-
-// GuardProfiles lets only local requests reach Go's profiles, which show the command line and so perhaps a password.
-func (g *Gate) GuardProfiles(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/debug/") && !g.IsLocal(r) {
-			http.Error(w, "profiles are shown only on the node's own machine: ask 127.0.0.1, without a proxy", http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+	return strings.EqualFold(host, "localhost") || strings.EqualFold(host, g.node.Advertised) || g.IsLocal(r)
 }

@@ -42,16 +42,15 @@ func TestAttempts(t *testing.T) {
 }
 
 func TestIsLocal(t *testing.T) {
-	g := &Gate{advertised: "db1.example", machine: "db1"}
+	g := &Gate{node: Options{Advertised: "db1.example"}, machine: "db1"}
 	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv6loopback, Port: 18379})
 	check := func(from, host, header string, local bool) {
 		t.Helper()
-		r, w := httptest.NewRequestWithContext(ctx, http.MethodGet, "/debug/pprof/cmdline", nil), httptest.NewRecorder()
+		r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)
 		r.RemoteAddr, r.Host = from, host
 		r.Header.Set(header, "x")
-		g.GuardProfiles(http.NotFoundHandler()).ServeHTTP(w, r)
-		if g.IsLocal(r) != local || (w.Code == http.StatusForbidden) == local {
-			t.Errorf("from %s to %q with %s: local %v, profiles %d", from, host, header, g.IsLocal(r), w.Code)
+		if g.IsLocal(r) != local {
+			t.Errorf("from %s to %q with %s: local %v", from, host, header, g.IsLocal(r))
 		}
 	}
 	for host, local := range map[string]bool{

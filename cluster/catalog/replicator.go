@@ -96,7 +96,7 @@ func (r *Replicator) Settled(e ring.Epoch) bool { return r.settled.Load() >= uin
 
 func (r *Replicator) repair() {
 	now := r.cluster.Ring()
-	if !r.Settled(now.Epoch()) {
+	if !r.Settled(now.Epoch()) || !r.informed.Load() {
 		_ = r.round() // the next tick tries again
 	} else if peers := r.reachable(now); len(peers) > 0 {
 		_ = r.exchange(peers[rand.IntN(len(peers))]) // the same

@@ -64,7 +64,10 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 	}
 }
 
-// fitsMembers returns an error if a member is too old for this node, or this node would look for keys in other slots than the members do.
+var errNoPassword = errors.New("it admits only a node that has its password. Give this node the cluster's present requirepass, " +
+	"or an entry of users for a user who may run ACL SETUSER. A cluster that demands client certificates needs gossip-key on all nodes")
+
+// fitsMembers returns an error if a member is too old for this node or demands a password, or this node would look for keys in other slots than the members do.
 func (m *Membership) fitsMembers(v gossip.View) error {
 	self, _ := v.Get(m.self)
 	for g := range v.All() {
@@ -73,6 +76,9 @@ func (m *Membership) fitsMembers(v gossip.View) error {
 		}
 		if m.links.Load().TooOld(g.ID) {
 			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), peer.ErrTooOld)
+		}
+		if m.links.Load().WantsPassword(g.ID) {
+			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), errNoPassword)
 		}
 		if g.Up() && g.OneSlot != m.meta.OneSlot {
 			return fmt.Errorf("setting databases.one-slot: node %s of the ring has another value: give this node the same", HexID(g.ID))

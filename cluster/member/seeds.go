@@ -238,7 +238,7 @@ func (m *Membership) peers(v gossip.View) []peer.Peer {
 		// A waiting node can announce its admission before this node has the ring that admits it.
 		admitted := c != nil && c.lagsBehind(&g) && m.Linked(g.ID)
 		if admitted || c.removed(&g) || c != nil && g.Waiting && !c.foreign(&g) || c == nil && mayAdmit(&g, &self) {
-			peers = append(peers, routed(peer.Peer{ID: g.ID, Addr: g.Peer}, v))
+			peers = append(peers, routed(peer.Peer{ID: g.ID, Addr: g.Peer, Waiting: g.Waiting}, v))
 		}
 	}
 	return peers

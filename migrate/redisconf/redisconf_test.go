@@ -189,7 +189,8 @@ func TestUsers(t *testing.T) {
 		{text: "user a on nopass" + all + " #abc -flushall", users: []string{"a off nopass" + all + " -flushall"}, manual: 1},
 		{text: "rename-command BGSAVE ''\nrename-command DEL ''\nrename-command KEYS ''", manual: 1, users: []string{"default on nopass" + all + " -del -keys"}},
 		{text: "rename-command FLUSHALL \"\"\nrename-command Config hunter2\nrename-command TS.ADD ''\nrequirepass p\nuser a on nopass (~* +@all)", requirepass: "p", manual: 1,
-			users: []string{"a on nopass resetchannels -@all -flushall -config (~* resetchannels +@all -flushall -config)", "default on " + hash("p") + all + " -flushall -config"}},
+			users: []string{"a on nopass resetchannels -@all -flushall -config (~* resetchannels +@all -flushall -config)", "default on" + all + " -flushall -config"}},
+		{text: "requirepass p\nuser default on >p >q" + all, users: []string{"default on " + hash("p") + " " + hash("q") + all}},
 	} {
 		t.Run(c.text, func(t *testing.T) {
 			tr, err := translateFile(write(t, c.text, map[string]string{"users.acl": c.acl}))

@@ -108,16 +108,19 @@ func (t *translator) defaultUser(tr userTranslator, e *entry) {
 	case pass.value() == "":
 	case !slices.Contains(u.Passwords, sha256.Sum256([]byte(pass.value()))):
 		pass.note(NotNeeded, "Redis ignores it, because the user default has other rules.")
-	case !t.set(pass, "requirepass", pass.value()):
-		pass.note(Translated, "It became the hash of the user default.")
+	case len(u.Passwords) > 1 || !t.set(pass, "requirepass", pass.value()): // requirepass would replace the other passwords
+		pass.note(Translated, "It became a hash of the user default.")
 	}
 	if u.Describe() == usual.WithOnlyPassword(t.config.RequirePass).Describe() {
 		e.note(Translated, "Rondo's default user is the same.")
 		return
 	}
+	if t.config.RequirePass != "" {
+		u.Passwords = nil // the file has the password only once
+	}
 	t.addUser(e, u)
 	if t.config.RequirePass == "" && !u.NoPass {
-		e.remark(Translated, "To run rondo admin from other machines, also set requirepass.")
+		e.remark(Translated, "rondo admin needs --password on other machines.")
 	}
 }
 

@@ -14,23 +14,23 @@ type Login struct {
 	unrestricted  bool   // user has all rights
 	authenticated bool
 	user          atomic.Pointer[User]
+	// A login is unconfirmed while the node may have missed the revocation of password. Refresh checks it again afterwards.
+	unconfirmed bool
+	password    [sha256.Size]byte
 }
 
 // Reset returns to the state before AUTH: the default user, authenticated only if that needs no password.
 func (l *Login) Reset(users *Users) {
+	l.unconfirmed = users.unconfirmed(DefaultUser)
+	l.password = [sha256.Size]byte{}
 	l.become(users.lookup(DefaultUser))
 	l.authenticated = l.user.Load().open()
 }
 
 // Authenticate changes to the named user if the password is right, and reports whether it is.
 func (l *Login) Authenticate(users *Users, name, password []byte) bool {
-	u, version := users.lookup(string(name))
-	if !u.accepts(password) {
-		return false
-	}
-	l.become(u, version)
-	l.authenticated = true
-	return true
+	p, ok := users.Pass(string(name), string(password))
+	return ok && l.Resume(users, p)
 }
 
 // Pass proves a successful login of somebody who has no connection. Unlike the login of a connection, it is valid only while its user is on and
@@ -55,18 +55,22 @@ func (t *Users) Pass(name, password string) (Pass, bool) {
 
 // Resume changes to the user of a pass if the pass is still valid, and reports whether it is. It needs no Reset before it.
 func (l *Login) Resume(users *Users, p Pass) bool {
+	unconfirmed := users.unconfirmed(p.name) // first, because a node gets the records before it is informed
 	u, version := users.lookup(p.name)
 	if !u.acceptsSum(p.password) || u.born != p.born {
 		return false
 	}
 	l.become(u, version)
 	l.authenticated = true
+	l.unconfirmed = unconfirmed
+	l.password = p.password
 	return true
 }
 
 // Refresh applies changes of the user, and reports whether there may have been any. A user that was removed has no rights.
 func (l *Login) Refresh(users *Users) bool {
-	if l.version == users.version.Load() {
+	confirms := l.unconfirmed && users.opt.Catalog.Informed()
+	if !confirms && l.version == users.version.Load() {
 		return false
 	}
 	u, version := users.lookup(l.Name())
@@ -74,8 +78,15 @@ func (l *Login) Refresh(users *Users) bool {
 		u = &User{Name: l.Name(), Off: true, born: born}
 	}
 	l.become(u, version)
+	if confirms {
+		l.unconfirmed = false
+		l.authenticated = l.authenticated && u.acceptsSum(l.password)
+	}
 	return true
 }
+
+// Unconfirmed reports whether the user's password may have been revoked while this node was down, as of the last Refresh.
+func (l *Login) Unconfirmed() bool { return l.unconfirmed }
 
 // Removed reports whether the connection's user was deleted. A new user of the same name is another user.
 func (l *Login) Removed(users *Users) bool {

@@ -122,6 +122,12 @@ func PutUser(edits catalog.Edits, seen *catalog.Snapshot, name string, u User) {
 	}
 }
 
+// PutDeletion adds to a change that a record's user is deleted.
+func PutDeletion(edits catalog.Edits, seen *catalog.Snapshot, name string) {
+	edits.Put(seen, catalog.Users, name, deletedRecord)
+	edits.Confirm(catalog.Users, name)
+}
+
 // ShownPassword returns the ring's requirepass for CONFIG GET: one of the known passwords if that is right, and otherwise # and a hash.
 func ShownPassword(seen *catalog.Snapshot, known ...string) (text string, found bool) {
 	r, found := recordIn(seen, PasswordRecord)

@@ -3,6 +3,7 @@ package acl
 import (
 	"crypto/sha256"
 	"crypto/subtle"
+	"slices"
 
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/rights"
@@ -56,14 +57,22 @@ func (u *User) WithOnlyPassword(password string) *User {
 	return &next
 }
 
-// HasPassword reports whether a text is one of the user's passwords, whether or not the user is on.
-func (u *User) HasPassword(text string) bool {
-	return (&User{Passwords: u.Passwords}).accepts([]byte(text))
+// without returns a copy of the user that lacks some passwords.
+func (u *User) without(sums [][sha256.Size]byte) *User {
+	next := *u
+	next.Passwords = slices.DeleteFunc(slices.Clone(u.Passwords), func(sum [sha256.Size]byte) bool { return slices.Contains(sums, sum) })
+	return &next
 }
 
-// accepts reports whether the password is right. For a user that does not exist it takes as long as for others.
-func (u *User) accepts(password []byte) bool { return u.acceptsSum(sha256.Sum256(password)) }
+// HasPassword reports whether a text is one of the user's passwords, whether or not the user is on.
+func (u *User) HasPassword(text string) bool {
+	return (&User{Passwords: u.Passwords}).acceptsSum(sha256.Sum256([]byte(text)))
+}
 
+// FromConfiguration reports whether the user has begun as an entry of the configuration, and not with a command.
+func (u *User) FromConfiguration() bool { return u.born == 0 }
+
+// acceptsSum reports whether a password's hash is right. For a user that does not exist it takes as long as for others.
 func (u *User) acceptsSum(given [sha256.Size]byte) bool {
 	if u == nil {
 		u = &User{Off: true, Passwords: make([][sha256.Size]byte, 1)}

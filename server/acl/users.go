@@ -20,8 +20,8 @@ const maxUsers = 10_000
 
 // Options are the parameters of NewUsers.
 type Options struct {
-	// Own are the users of the node's configuration. They may include the default user. RequirePass, unless it is empty, is added to the
-	// default user's passwords.
+	// Own are the users of the node's configuration. They may include the default user. RequirePass, unless it is empty, replaces
+	// that user's passwords.
 	Own         []User
 	RequirePass string
 	// Recover makes the default user of this node one that is on, may do everything, and has only RequirePass.
@@ -37,6 +37,8 @@ type Options struct {
 type Users struct {
 	opt Options
 	own map[string]*User
+	// replaced are the passwords in the default user's own entry that RequirePass has replaced.
+	replaced [][sha256.Size]byte
 
 	// Used by follow only:
 	applied map[string]string // the records in force, by name
@@ -63,8 +65,12 @@ func NewUsers(o Options) *Users {
 	for _, u := range o.Own {
 		t.own[u.Name] = &u
 	}
-	if u, sum := t.own[DefaultUser], sha256.Sum256([]byte(o.RequirePass)); o.RequirePass != "" && !slices.Contains(u.Passwords, sum) {
-		u.NoPass, u.Passwords = false, append(slices.Clip(u.Passwords), sum)
+	if listed := t.own[DefaultUser]; o.RequirePass != "" {
+		t.own[DefaultUser] = listed.WithOnlyPassword(o.RequirePass)
+		t.replaced = listed.without(t.own[DefaultUser].Passwords).Passwords
+	}
+	if len(t.replaced) > 0 {
+		o.Logger.Warn("the password hashes in the rules of the user default are ignored, because requirepass replaces them")
 	}
 	t.byName = maps.Clone(t.own)
 	if o.Recover {
@@ -91,10 +97,16 @@ func (t *Users) userIn(seen *catalog.Snapshot, name string) *User {
 	if u == nil {
 		u = NewUser(DefaultUser, Defaults{})
 	}
-	if r, found := recordIn(seen, PasswordRecord); found {
-		return u.withPasswordsOf(r.user)
+	r, found := recordIn(seen, PasswordRecord)
+	if !found {
+		return u.withPasswordsOf(t.own[DefaultUser])
 	}
-	return u.withPasswordsOf(t.own[DefaultUser])
+	u = u.withPasswordsOf(r.user)
+	// Release 0.8 has copied the replaced passwords into the record, beside the intended ones.
+	if rest := u.without(t.replaced); len(rest.Passwords) > 0 {
+		return rest
+	}
+	return u
 }
 
 // follow applies the records that differ from those in force.
@@ -192,6 +204,34 @@ func (t *Users) Count() int {
 // Open reports whether clients may work as the default user without AUTH.
 func (t *Users) Open() bool { return t.Get(DefaultUser).open() }
 
+// Restricted reports whether the default user has a password or is off, or there are other users.
+func (t *Users) Restricted() bool { return !t.Open() || t.Count() > 1 }
+
+// unconfirmed reports whether the node may have missed the revocation of a user: it has reached no majority since its start.
+func (t *Users) unconfirmed(name string) bool {
+	return !t.opt.Catalog.Informed() && t.Restricted() && (name != DefaultUser || !t.opt.Recover)
+}
+
+// AdminPasswords returns the password hashes of the users who may run ACL SETUSER, and so can gain every right. Those of the default user
+// come first. open says that such a user needs no password.
+func (t *Users) AdminPasswords() (hashes [][]byte, open bool) {
+	setUser := resp.Lookup("acl|setuser")
+	for _, u := range t.All() {
+		if u.Off || u.Rights.In(0).Check(setUser, [][]byte{[]byte("acl"), []byte("setuser")}).Reason != rights.Allowed {
+			continue
+		}
+		open = open || u.NoPass
+		for _, sum := range u.Passwords {
+			at := len(hashes)
+			if u.Name == DefaultUser {
+				at = 0
+			}
+			hashes = slices.Insert(hashes, at, sum[:])
+		}
+	}
+	return hashes, open
+}
+
 // Set changes or adds a user on all nodes, with the modifiers of ACL SETUSER. It applies all of them or none. The error is a resp.Error,
 // or one of catalog.Catalog.ChangeEverywhere.
 func (t *Users) Set(name string, modifiers [][]byte, d Defaults) error {
@@ -277,8 +317,7 @@ func (t *Users) Remove(names []string) (existed int, err error) {
 			if t.userIn(seen, name) != nil {
 				existed++
 			}
-			edits.Put(seen, catalog.Users, UserRecord+name, deletedRecord)
-			edits.Confirm(catalog.Users, UserRecord+name)
+			PutDeletion(edits, seen, UserRecord+name)
 		}
 		return edits, nil
 	})

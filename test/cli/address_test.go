@@ -30,14 +30,16 @@ func TestClientAddressesAndNames(t *testing.T) {
 	c.start(t, 3, "--join", c.Nodes[1].Clients)
 	c.await(t, 0, "aware of node4", func(p *adminapi.Ring) bool { return len(p.Waiting) == 1 && p.Waiting[0].Name == "node4" })
 
-	for _, addr := range []string{c.Nodes[0].Clients, c.Nodes[0].Forward, "redis://:p%40ss@" + c.Nodes[0].Clients + "/0"} {
-		code, out, errs := command(t, nil, "admin", "ring", "plan", "--join", "node4", "--weight", "node1=2", "--addr", addr)
+	for _, node := range []string{
+		c.Nodes[0].Clients + " --password p@ss", c.Nodes[0].Forward + " --password p@ss", "redis://:p%40ss@" + c.Nodes[0].Clients + "/0",
+	} {
+		code, out, errs := command(t, nil, strings.Fields("admin ring plan --join node4 --weight node1=2 --addr "+node)...)
 		if code != 0 || !strings.Contains(out, "joins") || strings.Contains(out, "p%40ss") {
-			t.Errorf("--addr %s: %d\n%s%s", addr, code, out, errs)
+			t.Errorf("--addr %s: %d\n%s%s", node, code, out, errs)
 		}
 	}
-	c.refused(t, 0, `"node2" names 2 nodes: `, "ring", "plan", "--leave", "node2")
-	c.refused(t, 0, `no member of the ring is named "node9"`, "node", "leave", "node9")
+	c.refused(t, 0, `"node2" names 2 nodes: `, "ring", "plan", "--leave", "node2", "--password", "p@ss")
+	c.refused(t, 0, `no member of the ring is named "node9"`, "node", "leave", "node9", "--password", "p@ss")
 	if code, _, errs := command(t, nil, "admin", "node", "list", "--addr", c.Nodes[0].Gossip); code != 1 || !strings.Contains(errs, "is a gossip port") {
 		t.Errorf("the gossip port: %d, %s", code, errs)
 	}
@@ -57,7 +59,7 @@ func TestClientAddressesAndNames(t *testing.T) {
 
 	// One of the two nodes with one name is down now, which does not make the name any clearer.
 	c.kill(t, 0, 2)
-	c.refused(t, 0, `"node2" names 2 nodes: `, "node", "leave", "node2")
+	c.refused(t, 0, `"node2" names 2 nodes: `, "node", "leave", "node2", "--password", "p@ss")
 }
 
 // A node that cannot be joined says so, and the node that tries stops.
@@ -89,7 +91,8 @@ func TestUserInURL(t *testing.T) {
 		{"app:wrong", "top --once --json", "the password is wrong"},
 		{"app:p%40ss", "top --once --json --password wrong", "the password is wrong"},
 		{"app:wrong", "top --once --json --password other", `"activity":`},
-		{"app:wrong", "ring commit", "nothing is staged"}, // a local command needs no login
+		{"app:wrong", "ring commit", "the password is wrong"},
+		{"app:p%40ss", "ring commit", "nothing is staged"},
 		{"ann:p%40ss", "scrub --user app", "--user needs"},
 	} {
 		_, out, errs := command(t, nil, strings.Fields("admin "+run.args+" --addr redis://"+run.login+"@"+c.Nodes[0].Clients)...)

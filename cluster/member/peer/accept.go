@@ -151,6 +151,9 @@ func (l *Links) judge(in *half, h *hello) (*link, Refusal, error) {
 	if k != nil {
 		contested = k.contest(in)
 	}
+	if contested == 0 && k.waiting.Load() {
+		contested = l.checkWaiting(h)
+	}
 	// An old copy may not know the members of today, so it learns from nodes that it takes for strangers, too. But the status of a
 	// member's twin must not stop this node.
 	if contested != RefusedInUse && !l.guard.Admit(h.from, h.status) {

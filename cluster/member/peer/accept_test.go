@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -371,4 +372,39 @@ func FuzzFrames(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAWaitingNodeProvesAPassword(t *testing.T) {
+	var demand atomic.Pointer[Demand]
+	l := listen(t)
+	n := newNode(t, Options{Self: 1, Incarnation: 7, Listener: l, Cluster: ours, Demand: func() Demand { return *demand.Load() }})
+	secret := [][]byte{[]byte("other"), []byte("secret")}
+	for name, c := range map[string]struct {
+		demand  Demand
+		member  bool
+		given   [][]byte
+		ofNode  object.NodeID // for which the proofs are made
+		refusal Refusal
+	}{
+		"right":            {demand: Demand{Passwords: secret[1:]}, given: secret, ofNode: 2},
+		"wrong":            {demand: Demand{Passwords: secret[1:]}, given: secret[:1], ofNode: 2, refusal: RefusedPassword},
+		"none":             {demand: Demand{Passwords: secret}, refusal: RefusedPassword},
+		"of another node":  {demand: Demand{Passwords: secret}, given: secret, ofNode: 3, refusal: RefusedPassword},
+		"nothing suffices": {given: secret, ofNode: 2, refusal: RefusedPassword},
+		"not known yet":    {demand: Demand{Unknown: true}, given: secret, ofNode: 2, refusal: RefusedUnknown},
+		"open":             {demand: Demand{Open: true}},
+		"member":           {demand: Demand{Passwords: secret}, member: true},
+	} {
+		demand.Store(&c.demand)
+		n.links.SetPeers([]Peer{{ID: 2, Addr: "127.0.0.1:1", Waiting: !c.member}})
+		conn, err := net.Dial("tcp", l.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = greet(t, conn, func(h *hello) { h.passwords = passwordProofs(c.given, c.ofNode, h.inc) })
+		_ = conn.Close()
+		if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Reason != c.refusal || !ok && (err != nil || c.refusal != 0) {
+			t.Errorf("%s: %v, want %s", name, err, c.refusal)
+		}
+	}
 }

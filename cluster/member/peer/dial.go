@@ -23,6 +23,8 @@ func (k *link) run() {
 		h, err := k.connect()
 		k.tooOld.Store(errors.Is(err, ErrTooOld))
 		k.unfinished.Store(errors.Is(err, ErrUnfinished))
+		refused, _ := errors.AsType[*RefusedError](err)
+		k.wantsPassword.Store(refused != nil && refused.Reason == RefusedPassword)
 		expected := unknown.excuses(err, k.links.now())
 		if err != nil {
 			k.failed(err, expected)
@@ -132,6 +134,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		lowest: lowestVersion, highest: wire.Version, cluster: k.cluster(), from: l.self, to: k.id, inc: l.inc,
 		status: l.guard.Status(k.id), levels: levels{wire.OwnFeatureLevel, l.required()}, claim: l.claim(),
 	}
+	h.passwords = l.passwords
 	if _, err := conn.Write(appendHello(nil, &h)); err != nil {
 		return nil, fmt.Errorf("say hello: %w", err)
 	}

@@ -89,6 +89,7 @@
 //	  level       wire.FeatureLevel, after the status. The welcome has the lower level of the two sides
 //	  required    u16, after the members: the level below which the sender refuses peers; 0 if it is absent
 //	  claim       proof u64 | generation u64, after required. Both are 0 if they are absent
+//	  passwords   length u8 | a proof for each password, after the claim of a node that waits for admission
 //	  proof       the first bytes of HMAC-SHA-256(key, "rondo link <node> <incarnation>"), with the sender's numbers in 16 hex digits
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says
@@ -101,7 +102,7 @@
 //   - with this node's own id, an id other than the intended one (addresses change hands), or an id that is no member;
 //   - without a common version, or with a peer of an unsuitable release (ErrTooOld, ErrUnfinished; the dialing side checks this too);
 //   - if the Guard finds that either node runs from an old copy of its data directory;
-//   - without a common key;
+//   - without a common key, or of a node that waits for admission and does not meet Options.Demand;
 //   - of another life of a peer whose link works, or of a new life whose generation is below one that the peer has sent.
 //
 // A connection of the same life replaces the existing one, of which its dialer no longer knows. Another life also ends this node's own

@@ -55,7 +55,8 @@ const (
 	RefusedKey      Refusal = 13 // the two nodes have no key in common
 	RefusedInUse    Refusal = 14 // another life of that node has a working link
 	RefusedStale    Refusal = 15 // another life of that node had a later generation
-	refusalEnd      Refusal = 16 // one past the last
+	RefusedPassword Refusal = 16 // a node that waits for admission has not proved a password
+	refusalEnd      Refusal = 17 // one past the last
 )
 
 var refusalTexts = [refusalEnd]string{
@@ -73,6 +74,7 @@ var refusalTexts = [refusalEnd]string{
 	RefusedKey:      "another gossip-key",
 	RefusedInUse:    "another process with that node id is still connected",
 	RefusedStale:    "it runs from an old copy of its data directory, and will stop",
+	RefusedPassword: "the joining node lacks the cluster's password",
 }
 
 // String returns the reason, for people.
@@ -176,7 +178,11 @@ func appendEnd(body []byte, s rollback.Status, l levels, c claim) []byte {
 	if body = binary.BigEndian.AppendUint16(body, uint16(l.required)); c == (claim{}) {
 		return body
 	}
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(body, c.proof), c.generation)
+	body = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(body, c.proof), c.generation)
+	if c.passwords == "" {
+		return body
+	}
+	return append(append(body, byte(len(c.passwords))), c.passwords...)
 }
 
 // parseEnd reads the end of a greeting. A greeting without the mark or without a level has level 0, so that its refusal can name the
@@ -198,7 +204,10 @@ func parseEnd(end []byte, c *claim) (s rollback.Status, l levels, err error) {
 		l.required = min(wire.FeatureLevel(binary.BigEndian.Uint16(rest[at:])), l.level)
 	}
 	if at += 2; len(rest) >= at+claimLen {
-		*c = claim{binary.BigEndian.Uint64(rest[at:]), binary.BigEndian.Uint64(rest[at+8:])}
+		*c = claim{proof: binary.BigEndian.Uint64(rest[at:]), generation: binary.BigEndian.Uint64(rest[at+8:])}
+	}
+	if at += claimLen; len(rest) > at && len(rest) > at+int(rest[at]) {
+		c.passwords = string(rest[at+1:][:rest[at]])
 	}
 	return s, l, nil
 }
@@ -304,6 +313,12 @@ func (l *Links) RequiredBy(id object.NodeID) wire.FeatureLevel {
 func (l *Links) TooOld(id object.NodeID) bool {
 	k := (*l.links.Load())[id]
 	return k != nil && k.tooOld.Load()
+}
+
+// WantsPassword reports whether the last attempt to connect to a peer failed with RefusedPassword.
+func (l *Links) WantsPassword(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	return k != nil && k.wantsPassword.Load()
 }
 
 // Unfinished reports whether the last attempt to connect to a peer failed with ErrUnfinished.

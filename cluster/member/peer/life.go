@@ -14,9 +14,13 @@ import (
 type claim struct {
 	proof      uint64 // that the sender has the cluster's key; 0: it has no key
 	generation uint64 // see Options.Generation
+	passwords  string // a proof of 8 bytes for each of Options.Passwords; only in a hello
 }
 
-const claimLen = 2 * 8
+const (
+	claimLen     = 2 * 8 // without the passwords
+	maxPasswords = 16
+)
 
 // proofOf returns what a life of a node shows for a key. It guards against mistakes: only TLS keeps it from being replayed.
 func proofOf(key []byte, id object.NodeID, inc object.Incarnation) uint64 {
@@ -40,6 +44,38 @@ func (l *Links) sharesKey(id object.NodeID, h *half) bool {
 		return h.proof == 0
 	}
 	return slices.ContainsFunc(l.keys, func(key []byte) bool { return proofOf(key, id, h.inc) == h.proof })
+}
+
+// passwordProofs returns claim.passwords for a life of a node.
+func passwordProofs(passwords [][]byte, id object.NodeID, inc object.Incarnation) string {
+	var proofs []byte
+	for _, p := range passwords {
+		proofs = binary.BigEndian.AppendUint64(proofs, proofOf(p, id, inc))
+	}
+	return string(proofs)
+}
+
+// checkWaiting returns why the sender of a hello may not wait for admission; 0 if it may.
+func (l *Links) checkWaiting(h *hello) Refusal {
+	if l.demand == nil {
+		return 0
+	}
+	d := l.demand()
+	switch {
+	case d.Unknown:
+		return RefusedUnknown
+	case d.Open:
+		return 0
+	}
+	wanted := []byte(passwordProofs(d.Passwords, h.from, h.inc))
+	for want := range slices.Chunk(wanted, 8) {
+		for given := range slices.Chunk([]byte(h.passwords), 8) {
+			if hmac.Equal(given, want) {
+				return 0
+			}
+		}
+	}
+	return RefusedPassword
 }
 
 // contest returns why the life at the other end of h must not take the link; 0 if it may.

@@ -33,6 +33,8 @@ type Links struct {
 	log      *slog.Logger
 
 	keys        [][]byte
+	passwords   string // for claim.passwords
+	demand      func() Demand
 	generations func() uint64 // may be nil
 	onStale     func()        // may be nil
 
@@ -78,6 +80,7 @@ func New(o Options) (*Links, error) {
 		progress: o.Progress, limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
 		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}), lanes: o.Lanes, laneOf: o.LaneOf,
 		keys: o.Keys, generations: o.Generation, onStale: o.OnStale,
+		passwords: passwordProofs(o.Passwords[:min(len(o.Passwords), maxPasswords)], o.Self, o.Incarnation), demand: o.Demand,
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)
@@ -163,6 +166,7 @@ func (l *Links) SetPeers(peers []Peer) {
 		if k == nil {
 			k = newLink(l, p)
 			k.survivor.Store(p.Former)
+			k.waiting.Store(p.Waiting)
 			l.owned.Go(k.run)
 		}
 		links[p.ID] = k
@@ -177,6 +181,7 @@ func (l *Links) SetPeers(peers []Peer) {
 	for _, p := range peers {
 		if k := links[p.ID]; k != nil {
 			k.survivor.Store(p.Former)
+			k.waiting.Store(p.Waiting)
 			k.setRoute(p.route())
 		}
 	}

@@ -26,6 +26,15 @@ type Peer struct {
 	Via string
 	// Passive marks a peer that is not dialed.
 	Passive bool
+	// Waiting marks a node that asks for admission. It must meet Options.Demand.
+	Waiting bool
+}
+
+// Demand is what a node asks of a peer that waits for admission.
+type Demand struct {
+	Unknown   bool     // the node cannot tell yet, so the peer should try again
+	Open      bool     // nothing is asked
+	Passwords [][]byte // otherwise the peer must prove one of these
 }
 
 // route is how a peer is reached.
@@ -85,6 +94,10 @@ type Options struct {
 
 	// Keys are the cluster's secrets. The handshake proves the first, and refuses a peer that proves none of them.
 	Keys [][]byte
+	// Passwords are what this node proves to the members while it waits for admission. Only the first 16 count.
+	Passwords [][]byte
+	// Demand is called in each handshake of a waiting peer. It must not block. nil: nothing is asked.
+	Demand func() Demand
 	// Generation returns a durable number that grows with the age of the data directory. Peers refuse a new life with a lower number than
 	// they have heard, and OnStale is then called. Neither may block or call Links. nil or 0: peers accept any age.
 	Generation func() uint64

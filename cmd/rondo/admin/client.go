@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"strings"
@@ -26,7 +26,6 @@ import (
 type adminFlags struct {
 	addr     string
 	node     adminapi.Client // see bindNode
-	usual    string          // the default address, while node comes from the node's file instead; see yieldToDefault
 	password string
 	asJSON   bool
 	loss     bool
@@ -41,7 +40,7 @@ type adminFlags struct {
 func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 	o.bindNode(cmd)
 	cmd.Flags().BoolVar(&o.asJSON, "json", false, "print the node's JSON reply")
-	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node or password of --user, needed from another machine (or RONDO_REQUIREPASS)")
+	cmd.Flags().StringVar(&o.password, "password", "", "requirepass of the node or password of --user (or RONDO_REQUIREPASS)")
 	if loss {
 		cmd.Flags().BoolVar(&o.loss, "accept-data-loss", false, "continue with the remaining replicas when a majority of a partition's replicas is dead")
 	}
@@ -108,15 +107,17 @@ const watchEvery = 500 * time.Millisecond
 func pause(ctx context.Context) error { return stdx.Sleep(ctx, watchEvery) }
 
 // bindNode adds the flags that say which node a command asks, as which user, and how it verifies that node. A flag wins over the file of --config,
-// and that file wins over the variables. Without any of them, see localClient. It sets cmd.PreRunE.
+// and that file wins over the variables. Without any of them, the command asks this machine's node. It sets cmd.PreRunE.
 func (o *adminFlags) bindNode(cmd *cobra.Command) {
-	var caFile, file, user string
+	var caFile, certFile, keyFile, file, user string
 	f := cmd.Flags()
 	f.StringVar(&o.addr, "addr", adminapi.DefaultAddr, "any member: its client address or admin address, a host, or a redis:// or https:// URL (or "+conf.AddrEnv+")")
 	f.StringVar(&caFile, "cacert", "", "PEM file of the authority that signed the node's certificate; turns TLS on (or "+conf.CACertEnv+")")
-	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the password from (default: "+cli.PackageFile+", if no other node is named or answers)")
+	f.StringVar(&certFile, "cert", "", "PEM file of a client certificate, for a node that demands one; turns TLS on")
+	f.StringVar(&keyFile, "key", "", "PEM file of the private key of --cert")
+	f.StringVar(&file, "config", "", "a node's configuration file, to take the address, the authority and the login from (default: "+cli.PackageFile+", if no other node is named)")
 	f.StringVar(&user, "user", "", "ACL user to log in as, in place of the default user")
-	cmd.PreRunE = func(*cobra.Command, []string) error {
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
 		c := adminapi.Client{Addr: o.p.Variable(conf.AddrEnv), Trust: adminapi.Trust{CAFile: o.p.Variable(conf.CACertEnv)}}
 		if file != "" {
 			l, err := conf.Load(nil, file, o.p.Env)
@@ -128,12 +129,8 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 			}
 		}
 		if !o.p.GivesAny(cmd, "addr", "config", "cacert") {
-			var ofFile bool
-			if c, ofFile = localClient(cmd.Context(), o.p, o.addr); ofFile {
-				o.usual = o.addr
-			}
-			if user != "" {
-				c.Fallback = nil
+			if c, err = localClient(o.p); err != nil {
+				return err
 			}
 		}
 		if f.Changed("addr") || c.Addr == "" {
@@ -143,7 +140,8 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 		c = withURLLogin(c)
 		o.addr = c.Addr
 		c.Trust.CAFile = cmp.Or(caFile, c.Trust.CAFile)
-		for _, name := range []string{"config", "addr", "cacert", "user"} {
+		c.Trust.ClientCert, c.Trust.ClientKey = certFile, keyFile
+		for _, name := range []string{"config", "addr", "cacert", "cert", "key", "user"} {
 			if f.Changed(name) {
 				c.Flags += " --" + name + " " + help.ShellWord(f.Lookup(name).Value.String())
 			}
@@ -201,7 +199,7 @@ func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
 			host = cli.AdvertisedHost(cfg)
 		}
 	}
-	c := adminapi.Client{Addr: net.JoinHostPort(host, port), Password: cfg.RequirePass}
+	c := adminapi.Client{Addr: net.JoinHostPort(host, port), Password: cfg.RequirePass, Dir: cfg.Dir}
 	if cfg.TLSCert == "" {
 		return c, nil
 	}
@@ -209,55 +207,16 @@ func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
 	return c, nil
 }
 
-// localClient returns the client of a command that names no node. A node that serves plain HTTP at addr, the default address, wins over
-// the node's file. A file that cannot be used causes only a warning, because a node may be about to start at addr.
-func localClient(ctx context.Context, p cli.Process, addr string) (c adminapi.Client, ofFile bool) {
-	plain := adminapi.Client{Addr: addr}
+// localClient returns the client for the node in this machine's file. Without a file that this user may read, it has no address.
+func localClient(p cli.Process) (adminapi.Client, error) {
 	l, err := p.NodeSettings(nil)
-	if err == nil && l.File == "" {
-		return plain, false
-	}
-	var own adminapi.Client
-	if err == nil {
-		own, err = clientOfNode(l.Config, "")
-	}
 	switch {
-	case servesPlainHTTP(ctx, addr, addr != own.Addr):
-		if own.Addr == addr && own.Password != "" {
-			plain.Fallback = url.UserPassword("", own.Password)
-		}
-	case err == nil:
-		return own, true
-	default:
+	case errors.Is(err, cli.ErrUnreadable): // anyone may see the status of a node at the default address
 		cli.PrintError(p.Err, "rondo", err)
+	case err != nil:
+		return adminapi.Client{}, fmt.Errorf("%w\nTo name a node without this file, give --addr", err)
+	case l.File != "":
+		return clientOfNode(l.Config, "")
 	}
-	return plain, false
-}
-
-// yieldToDefault is for a command that waits for a node to start. It leaves the node of the file for good once another node has started at
-// the default address, and then reports true. Only requests that need no password may follow.
-func (o *adminFlags) yieldToDefault(ctx context.Context) bool {
-	if o.usual == "" || !servesPlainHTTP(ctx, o.usual, o.usual != o.addr) {
-		return false
-	}
-	o.addr, o.usual = o.usual, ""
-	o.node = adminapi.Client{Addr: o.addr, Flags: o.node.Flags}.Remembering()
-	return true
-}
-
-// servesPlainHTTP reports whether a server accepts connections at addr, and does not ask for TLS. A node that is starting does not
-// answer yet, and then the result is ifSilent.
-func servesPlainHTTP(ctx context.Context, addr string, ifSilent bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/admin/nodes", nil)
-	if err != nil {
-		return false
-	}
-	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
-	if err != nil {
-		return ifSilent && ctx.Err() != nil
-	}
-	_ = res.Body.Close() // only the status matters
-	return res.StatusCode != http.StatusUpgradeRequired
+	return adminapi.Client{}, nil
 }

@@ -56,10 +56,6 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 	}
 	reason, shown := "the node at --addr "+o.addr+" has not answered", ""
 	for settled, wrong := 0, false; ; {
-		yielded := o.yieldToDefault(ctx)
-		if yielded {
-			settled, wrong = 0, false
-		}
 		p, body, err := o.ring(ctx)
 		switch {
 		case ctx.Err() != nil: // the reason before says more than this error

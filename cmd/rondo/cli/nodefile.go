@@ -19,6 +19,9 @@ import (
 // PackageFile is the configuration file of the package's service. A command that names no node and no repository falls back to it.
 const PackageFile = "/etc/rondo/rondo.yml"
 
+// ErrUnreadable means that the user lacks the right to read the file of this machine's node.
+var ErrUnreadable = errors.New("you may not read")
+
 // GivesAny reports whether the user has given one of some flags, or its variable. An empty value counts: it comes from a script that
 // means another cluster, and must not reach this machine's node.
 func (p Process) GivesAny(cmd *cobra.Command, flags ...string) bool {
@@ -42,7 +45,7 @@ func (p Process) NodeSettings(cmd *cobra.Command) (conf.Loaded, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return conf.Loaded{}, nil
 	case errors.Is(err, fs.ErrPermission):
-		return conf.Loaded{}, fmt.Errorf("you may not read %s, the settings of this machine's node. Run the command with sudo", p.NodeFile)
+		return conf.Loaded{}, fmt.Errorf("%w %s, the settings of this machine's node. Run the command with sudo", ErrUnreadable, p.NodeFile)
 	case err != nil:
 		return conf.Loaded{}, err
 	}
