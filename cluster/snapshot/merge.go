@@ -55,6 +55,7 @@ func (m *merge) run() (k Key, err error) {
 	if k.Type == object.TypeString {
 		text, _ := s.Text()
 		k.String = text.Slice()
+		k.Siblings = len(s.Conflicting())
 	}
 	return k, nil
 }

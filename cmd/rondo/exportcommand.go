@@ -126,9 +126,7 @@ func (f *exportFlags) run(cmd *cobra.Command, p cli.Process, path string) error 
 		}
 		return err
 	}
-	if f.options.Format.SkipFilters || f.options.Format.SkipDocuments {
-		write = export.WithNotices(write, progress.Say)
-	}
+	write = export.WithNotices(write, progress.Say)
 	if path == "-" {
 		err = write(p.Out)
 	} else {

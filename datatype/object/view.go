@@ -297,6 +297,28 @@ func (k *KeyState) LiveSiblings() []Sibling {
 	return live
 }
 
+// Conflicting returns the values of a string that has several, beginning with the value that GET shows. It returns nil for any other key.
+func (k *KeyState) Conflicting() []Sibling {
+	if k.Row.Siblings == nil || k.Type() != TypeString || Paged(k) {
+		return nil
+	}
+	if live := k.NewestFirst(); len(live) > 1 {
+		return live
+	}
+	return nil
+}
+
+// NewestFirst returns the values of a string, beginning with the value that GET shows.
+func (k *KeyState) NewestFirst() []Sibling {
+	if Paged(k) {
+		t, _ := k.Text()
+		return []Sibling{{Bytes: t.Bytes}}
+	}
+	live := k.LiveSiblings()
+	slices.SortStableFunc(live, func(a, b Sibling) int { return b.Stamp.Compare(a.Stamp) })
+	return live
+}
+
 // Context returns what a writer that saw LiveSiblings has seen: what it hands back to replace them.
 func (k *KeyState) Context() []Dot {
 	var context []Dot

@@ -12,7 +12,7 @@ import (
 )
 
 // WithNotices returns a function that runs write, and reads the file on its way to out. notice gets the file's sentence about each
-// skipped key, on another goroutine. The list can be long, so it cannot be part of the summary.
+// key that it lacks wholly or in part, on another goroutine. The list can be long, so the summary cannot have it.
 func WithNotices(write func(out io.Writer) error, notice func(text string)) func(out io.Writer) error {
 	return func(out io.Writer) error {
 		copied, copying := io.Pipe()

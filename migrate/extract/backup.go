@@ -103,6 +103,14 @@ func (b *Backup) WriteRDB(ctx context.Context, out io.Writer, format rdb.Format)
 	return export.WriteFile(format, export.Options{Source: from, Client: out, SpoolDir: b.scratch.dir, Version: b.options.Version})
 }
 
+// Siblings returns the values of a string of WriteRDB, newest first, or nil if the key has only one value. It may run beside WriteRDB.
+func (b *Backup) Siblings(db int, key []byte) ([][]byte, error) {
+	from := &source{backup: b, keys: b.options.Keys}
+	r := &read{op: command.NewExport(object.KeyRef{DB: uint8(db), Name: key}, nil)}
+	err := from.run(r)
+	return r.siblings, err
+}
+
 // Close deletes the temporary files.
 func (b *Backup) Close() error {
 	if b.core != nil && b.failure.Load() == nil {

@@ -55,13 +55,15 @@ func (s *source) List(db uint8) func([]keyspace.Listed) ([]keyspace.Listed, bool
 
 func (s *source) Read(reads []export.Read) {
 	for i := range reads {
-		reply, err := s.read(reads[i].Op)
-		reads[i].Reply, reads[i].Err = reply, final(err)
+		r := &read{op: reads[i].Op}
+		err := s.run(r)
+		reads[i].Reply, reads[i].Err = []byte(r.reply.Str), final(err)
+		reads[i].Siblings = len(r.siblings)
 	}
 }
 
-func (s *source) read(op *command.Export) ([]byte, error) {
-	r := &read{op: op, set: op.Reads()}
+func (s *source) run(r *read) error {
+	r.set = r.op.Reads()
 	key := r.set.Keys[0]
 	stored, _ := s.keys.Source(int(key.DB)) // List has returned the key
 	key.DB = uint8(stored)
@@ -71,13 +73,10 @@ func (s *source) read(op *command.Export) ([]byte, error) {
 	s.call.Op, s.call.Slot = r, s.backup.layout.Slot(key)
 	s.backup.core.Start(&s.call)
 	s.backup.core.Finish([]*cluster.Call{&s.call})
-	switch {
-	case s.call.Err != nil:
-		return nil, s.call.Err
-	case r.reply.IsError():
-		return nil, resp.Error(r.reply.Str)
+	if s.call.Err == nil && r.reply.IsError() {
+		return resp.Error(r.reply.Str)
 	}
-	return []byte(r.reply.Str), nil
+	return s.call.Err
 }
 
 // read runs an operation in the database that stores its key.
@@ -85,12 +84,18 @@ type read struct {
 	op    *command.Export
 	set   object.ReadSet
 	reply resp.Value
+	// siblings are the values of a string that has several, newest first.
+	siblings [][]byte
 }
 
 func (r *read) Reads() object.ReadSet { return r.set }
 
 func (r *read) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	r.reply = r.op.Eval(in, v, m)
+	r.siblings = nil
+	for _, value := range v.Keys[0].Conflicting() {
+		r.siblings = append(r.siblings, slices.Clone(value.Bytes))
+	}
 }
 
 func final(err error) error {

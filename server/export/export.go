@@ -31,6 +31,8 @@ type Read struct {
 	Op    *command.Export
 	Reply []byte
 	Err   error
+	// Siblings is how many values a string has, if that is more than one. The reply lacks this, so only a Source with the rows can set it.
+	Siblings int
 }
 
 // FinalError marks an error of a Source that another try would meet too.

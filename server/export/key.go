@@ -63,6 +63,9 @@ func (k key) write(listed object.Type, first *Read) error {
 	head, err := pageOf(first)
 	known := err == nil && head.Type == listed
 	if known && complete(&head) {
+		if err := k.noteSiblings(first.Siblings); err != nil {
+			return err
+		}
 		return k.writeWhole(&head)
 	}
 	scale := 1
@@ -163,6 +166,14 @@ func (k key) gather(head *command.Page, run object.Run, scale int) error {
 		}
 	}
 	return err
+}
+
+// noteSiblings names a string with several values in the file, which can hold only one value.
+func (k key) noteSiblings(values int) error {
+	if values == 0 {
+		return nil
+	}
+	return k.out.file.NoteSiblings(rdb.Key{DB: int(k.ref.DB), Name: k.ref.Name}, values)
 }
 
 // writeWhole writes a key of which one page has everything.

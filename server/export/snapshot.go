@@ -85,6 +85,9 @@ func (v *snapshotVisitor) write(found *snapshot.Key) error {
 	k, head := key{export: v.export, ref: found.Ref}, command.Page{Type: found.Type, ExpireAt: found.ExpireAt, String: found.String}
 	first, end := command.Kinds(found.Type)
 	if first == 0 {
+		if err := k.noteSiblings(found.Siblings); err != nil {
+			return err
+		}
 		return k.writeWhole(&head)
 	}
 	parts := make([]command.Section, end-first)

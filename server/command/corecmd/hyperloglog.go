@@ -17,7 +17,7 @@ func sketchesOf(k *object.KeyState) ([]hll.Value, resp.Error) {
 		return nil, bad
 	}
 	var values []hll.Value
-	for i, sibling := range newestFirst(k) {
+	for i, sibling := range k.NewestFirst() {
 		v, ok := hll.Parse(sibling.Bytes)
 		if ok {
 			values = append(values, v)

@@ -18,22 +18,11 @@ const (
 	errTooMany    resp.Error = "TOOMANYSIBLINGS the key already has 64 or more values; read them with GETCTX, merge them, and write the result with SET and CTX"
 )
 
-// newestFirst returns the values of a string, beginning with the value that GET shows.
-func newestFirst(k *object.KeyState) []object.Sibling {
-	if object.Paged(k) {
-		t, _ := k.Text()
-		return []object.Sibling{{Bytes: t.Bytes}}
-	}
-	live := k.LiveSiblings()
-	slices.SortStableFunc(live, func(a, b object.Sibling) int { return b.Stamp.Compare(a.Stamp) })
-	return live
-}
-
 // parseGetCtx parses GETCTX. It needs no rule, so that siblings can be read after their rule was removed.
 func parseGetCtx(args [][]byte, db uint8) (command.Op, resp.Value) {
 	key := object.KeyRef{DB: db, Name: args[1]}
 	return command.NewKeyOp(object.TypeString, key.Name, db, func(in *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-		live := newestFirst(k)
+		live := k.NewestFirst()
 		values := make([]resp.Value, len(live))
 		for i := range live {
 			values[i] = resp.Bulk(live[i].Bytes)
@@ -137,7 +126,7 @@ func notifyDelCtx(o *command.Noting, ts []command.Touch) {
 
 // copySiblings makes key to hold all values of from, in the same order: of values with one stamp, the first that was written is the newest.
 func copySiblings(m *object.Mutation, to int, from *object.KeyState) {
-	live := newestFirst(from)
+	live := from.NewestFirst()
 	m.Set(to, live[0].Bytes, 0)
 	for _, older := range live[1:] {
 		m.PutSibling(to, nil, true, older.Bytes)
