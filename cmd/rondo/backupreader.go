@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/backup/merge"
 	"github.com/rondokv/rondo/backup/moment"
 	"github.com/rondokv/rondo/backup/repository"
@@ -27,6 +28,8 @@ type backupReader struct {
 	location string
 	at       *time.Time // see bindAt; nil: only the backup
 	options  extract.Options
+	// currentAt is the time that --at latest must reach, because the keys will replace the writes until then. It is zero if they replace nothing.
+	currentAt time.Time
 
 	point repository.Point // that --at stands for; set by read
 }
@@ -42,7 +45,7 @@ func (r *backupReader) bind(cmd *cobra.Command) {
 // read calls use with the open backup, and then deletes its temporary files.
 func (r *backupReader) read(cmd *cobra.Command, progress *cli.ProgressLine, use func(*extract.Backup) error) (err error) {
 	o := r.options
-	if o.Members, err = r.members(cmd, &o.Replay); err != nil {
+	if o.Members, err = r.members(cmd, progress, &o.Replay); err != nil {
 		return err
 	}
 	m := o.Members[0].Manifest
@@ -92,7 +95,7 @@ func (r *backupReader) isLocal() bool {
 }
 
 // members returns the members of the backup. With --at, it also sets replay.
-func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merge.Member, error) {
+func (r *backupReader) members(cmd *cobra.Command, progress *cli.ProgressLine, replay *merge.Replay) ([]merge.Member, error) {
 	name := cmp.Or(r.names...)
 	switch local := r.isLocal(); {
 	case slices.Contains(r.names, ""):
@@ -120,21 +123,31 @@ func (r *backupReader) members(cmd *cobra.Command, replay *merge.Replay) ([]merg
 	if err != nil {
 		return nil, err
 	}
-	b, err := r.find(cmd.Context(), repo, name, replay)
+	b, err := r.find(cmd.Context(), repo, name, progress)
+	if err == nil && r.at != nil {
+		*replay, err = merge.RemoteReplay(cmd.Context(), repo, b, r.point)
+	}
 	if err != nil {
-		return nil, err
+		return nil, orInterrupted(cmd, err)
 	}
 	return merge.Remote(cmd.Context(), repo, b)
 }
 
-func (r *backupReader) find(ctx context.Context, repo *repository.Repository, name string, replay *merge.Replay) (repository.Backup, error) {
+// find returns the backup. With --at, it also sets the point.
+func (r *backupReader) find(ctx context.Context, repo *repository.Repository, name string, progress *cli.ProgressLine) (b repository.Backup, err error) {
 	if r.at == nil {
 		return repo.Find(ctx, name)
 	}
-	b, point, err := repo.FindAt(ctx, repository.Query{At: *r.at, Name: name})
-	if r.point = point; err == nil {
-		*replay, err = merge.RemoteReplay(ctx, repo, b, point)
+	look := func() (time.Time, error) {
+		b, r.point, err = repo.FindAt(ctx, repository.Query{At: *r.at, Name: name})
+		return r.point.Time(), err
 	}
+	if !r.at.IsZero() || r.currentAt.IsZero() {
+		_, err = look()
+		return b, err
+	}
+	progress.Show("waiting", "for the last writes to be uploaded")
+	err = moment.AwaitEnd(ctx, r.currentAt, adminapi.LatestTimeout, look)
 	return b, err
 }
 

@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/rondokv/rondo/cmd/rondo/cli"
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/migrate"
 	"github.com/rondokv/rondo/migrate/bulkload"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/extract"
+	"github.com/rondokv/rondo/migrate/fetch"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -24,20 +27,16 @@ type keyRestore struct {
 	to                          string
 	login                       endpointFlags
 	all, replace, allowEviction bool
-
-	kept chan string // see bulkload.Options.KeptSample
 }
 
-// namedKeys is how many skipped keys a restore names.
-const namedKeys = 20
-
 func newRestoreKeys(p cli.Process) *cobra.Command {
-	r := &keyRestore{backupReader: backupReader{p: p}, kept: make(chan string, namedKeys)}
+	r := &keyRestore{backupReader: backupReader{p: p}}
 	cmd := &cobra.Command{
 		Use:   "restore-keys [BACKUP...]",
 		Short: "Restore a key prefix or a database into a running cluster",
 		Long: `Copy the selected keys of a backup into a running cluster. Keys that exist are kept, unless you add --replace.
 All other keys, and the users, settings and function libraries, stay as they are.
+The command names each key that it has kept although the backup has another value or TTL, and then exits with 1.
 
 BACKUP is a name in a repository, such as latest. For a local backup, give the path of each node's directory.
 With --at, the keys are as they were at that time, and BACKUP is optional.`,
@@ -53,6 +52,9 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 				return errors.New("give either --all or a selection of keys")
 			case !r.all && r.options.Keys.All():
 				return errors.New("select keys with --prefix, --db or --all. To restore a whole cluster, use rondo admin restore")
+			case r.all && r.replace:
+				return errors.New("--all --replace would undo the later writes to every key. Select the keys with --prefix or --db. " +
+					"To take the whole cluster back, use rondo admin restore --replace")
 			case r.to == "":
 				if err := r.chooseOwnNode(cmd); err != nil {
 					return err
@@ -63,7 +65,7 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&r.location, "from", "", "the repository: a directory, or s3://bucket/prefix (default: backup.to)")
-	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster (default: the node of "+cli.PackageFile+")")
+	flags.StringVar(&r.to, "to", "", "URL of any node of the cluster (default: the node of --config, or of "+cli.PackageFile+")")
 	flags.BoolVar(&r.all, "all", false, "select all keys of all databases")
 	flags.BoolVar(&r.replace, "replace", false, "overwrite the keys that exist with their values in the backup")
 	flags.BoolVar(&r.allowEviction, "allow-eviction", false, "succeed although the cluster evicts keys because of maxmemory")
@@ -72,14 +74,22 @@ With --at, the keys are as they were at that time, and BACKUP is optional.`,
 	return endWithTerminal(cmd)
 }
 
-// chooseOwnNode makes this machine's node the target. Another file, repository or local backup may belong to another cluster, so it needs --to.
-func (r *keyRestore) chooseOwnNode(cmd *cobra.Command) error {
-	l, err := r.p.NodeSettings(nil)
+// chooseOwnNode makes the node of --config the target, or else this machine's node. Another repository or a local backup may belong to
+// another cluster than this machine's, so it needs --to or --config.
+func (r *keyRestore) chooseOwnNode(cmd *cobra.Command) (err error) {
+	var l conf.Loaded
+	switch {
+	case r.p.GivesAny(cmd, "to", "addr"):
+	case r.p.GivesAny(cmd, "config"):
+		l, err = conf.Load(cmd.Flags(), "", r.p.Env)
+	case !r.isLocal() && !r.p.NamesAnotherCluster(cmd):
+		l, err = r.p.NodeSettings(nil)
+	}
 	if err != nil {
 		return err
 	}
-	if l.File == "" || r.isLocal() || r.p.GivesAny(cmd, "to") || r.p.NamesAnotherCluster(cmd) {
-		return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379")
+	if l.File == "" {
+		return errors.New("name a node of the cluster with --to, such as redis://127.0.0.1:6379, or with its --config")
 	}
 	login := &r.login.options
 	r.to, login.CA = cli.ClientURL(l.Config), cmp.Or(login.CA, cli.AuthorityOf(l.Config))
@@ -95,6 +105,13 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	defer target.Close()
 	if target.Product != "Rondo" {
 		return fmt.Errorf("the target is %s, not Rondo: correct --to, or write an RDB file with rondo export --backup", target)
+	}
+	if r.replace {
+		server, err := fetch.Open(cmd.Context(), target)
+		if err != nil {
+			return fmt.Errorf("read the time of the target: %w", err)
+		}
+		r.currentAt = time.UnixMilli(server.Now())
 	}
 	progress := cli.NewProgressLine(r.p.Err)
 	var done bulkload.Counts
@@ -113,23 +130,20 @@ func (r *keyRestore) run(cmd *cobra.Command) error {
 	case done.Keys+done.Kept == 0:
 		return r.noMatch()
 	}
-	_, err = fmt.Fprintf(r.p.Out, "Keys restored: %d.\n%s", done.Keys, r.skippedText(done.Kept))
-	return err
+	return r.report(done)
 }
 
-// skippedText names the first keys that a finished restore has skipped.
-func (r *keyRestore) skippedText(skipped int64) string {
-	if skipped == 0 {
-		return ""
+// report ends a restore that has read all keys. It fails if the cluster lacks some data of the backup.
+func (r *keyRestore) report(done bulkload.Counts) error {
+	text := fmt.Sprintf("Keys restored: %d.\n", done.Keys)
+	if done.Kept > 0 {
+		text += fmt.Sprintf("Keys skipped because they exist: %d.\n", done.Kept)
 	}
-	lines, more := []string{fmt.Sprintf("Keys skipped because they exist: %d.", skipped)}, skipped-int64(len(r.kept))
-	for len(r.kept) > 0 {
-		lines = append(lines, "  "+<-r.kept)
+	if _, err := io.WriteString(r.p.Out, text); err != nil || done.Differing == 0 {
+		return err
 	}
-	if more > 0 {
-		lines = append(lines, fmt.Sprintf("  and %d more", more))
-	}
-	return strings.Join(lines, "\n") + "\nTo overwrite a key, select it with --prefix, and add --replace. That undoes the later writes to all selected keys.\n"
+	return fmt.Errorf("keys that differ from the backup, and are named above: %d. "+
+		"To overwrite a key, select it with --prefix, and add --replace. That undoes the later writes to all selected keys", done.Differing)
 }
 
 func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *cli.ProgressLine) (bulkload.Counts, error) {
@@ -137,8 +151,15 @@ func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoi
 		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRondo})
 		return err
 	}
+	var printing sync.Mutex
+	differs := func(text string) {
+		printing.Lock()
+		defer printing.Unlock()
+		progress.End()
+		_, _ = fmt.Fprintln(r.p.Out, "Not restored:", text) // report meets the same error
+	}
 	return migrate.Keys(ctx, write, target, migrate.KeyOptions{
-		Options:       bulkload.Options{KeepExisting: !r.replace, KeptSample: r.kept, Notice: progress.Say, TempDir: r.options.TempDir},
+		Options:       bulkload.Options{KeepExisting: !r.replace, Siblings: b.Siblings, Differs: differs, Notice: progress.Say, TempDir: r.options.TempDir},
 		AllowEviction: r.allowEviction,
 		Progress:      func(c bulkload.Counts) { progress.Show("restoring", fmt.Sprintf("%d keys", c.Keys+c.Kept)) },
 	})

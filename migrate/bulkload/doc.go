@@ -8,6 +8,7 @@
 //
 //	SET, RESTORE, SETRANGE, ZADD, HSET, XCLAIM ...   are sent again, with the commands after them
 //	RPUSH, XADD                                      run in a MULTI that watches the key, and only if the key has the expected length
+//	SET with CTX                                     runs in a MULTI, after a SET that replaces the key
 //
 // A large stream passes through temporary files: see stream.go.
 package bulkload

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"slices"
 	"strconv"
@@ -25,20 +26,19 @@ func (w *write) create() command {
 	return append(w.command(), "NX")
 }
 
-// keep counts a key that the target has already.
-func (l *Loader) keep(key name) {
-	l.kept.Add(1)
-	if sample := l.options.KeptSample; len(sample) < cap(sample) {
-		select {
-		case sample <- key.String():
-		default: // another worker has filled it
-		}
+// kept describes a key that the target has already.
+func (w *write) kept(seed maphash.Seed) (keptKey, error) {
+	k := keptKey{key: w.key, expiresAt: w.expiresAt, value: newDigest(seed)}
+	if w.action == actionRestore {
+		return k, k.value.addPayload(w.value)
 	}
+	k.value.add(&rdb.Value{Type: rdb.TypeString, String: w.value})
+	return k, nil
 }
 
 // createMissing is send for Options.KeepExisting. A key whose first reply was lost counts as kept.
 func (b *batch) createMissing(l *Loader) error {
-	var left []write
+	var left, existing []write
 	for _, w := range b.writes {
 		if w.action == actionDelete {
 			w.count.Add(1)
@@ -57,7 +57,7 @@ func (b *batch) createMissing(l *Loader) error {
 			case err == nil:
 				left[i].count.Add(1)
 			case errors.Is(err, redis.Nil) || endpoint.Code(err) == "BUSYKEY":
-				l.keep(name{b.db, left[i].key})
+				existing = append(existing, left[i])
 			default:
 				failed, first = append(failed, left[i]), cmp.Or(first, err)
 			}
@@ -67,6 +67,15 @@ func (b *batch) createMissing(l *Loader) error {
 	})
 	if err != nil {
 		return name{b.db, left[0].key}.explain(err)
+	}
+	kept := make([]keptKey, len(existing))
+	for i, w := range existing {
+		if kept[i], err = w.kept(l.seed); err != nil {
+			return name{b.db, w.key}.explain(err)
+		}
+	}
+	if err := l.keep(b.db, kept); err != nil {
+		return name{b.db, kept[0].key}.explain(err)
 	}
 	return nil
 }
@@ -87,20 +96,23 @@ const stagedLifetime = 24 * time.Hour
 type stagedKey struct {
 	parts *largeKey // has the temporary name
 	final name
-	kept  bool // the target has the key
+	value *digest // of the parts so far
+	kept  bool    // the target has the key
 }
 
-func stage(k *largeKey) *stagedKey {
-	s := &stagedKey{parts: k, final: k.name}
+func stage(k *largeKey, seed maphash.Seed) *stagedKey {
+	s := &stagedKey{parts: k, final: k.name, value: newDigest(seed)}
 	k.key = temporaryName(k.key)
 	return s
 }
+
+const temporarySuffix = ":rondo-restoring:"
 
 // temporaryName returns a new name that begins with the key, so the same rights and keyspace rules apply. It is in the key's slot, unless the
 // key is too long for that search: a rename between slots only costs more.
 func temporaryName(key []byte) []byte {
 	const searchBytes = 64 << 20
-	stem, slot := slices.Concat(key, []byte(":rondo-restoring:"+rand.Text()[:12])), keyslot.Slot(key)
+	stem, slot := slices.Concat(key, []byte(temporarySuffix+rand.Text()[:12])), keyslot.Slot(key)
 	candidate := stem
 	for i := 0; i < searchBytes/len(stem) && keyslot.Slot(candidate) != slot; i++ {
 		candidate = strconv.AppendInt(candidate[:len(stem)], int64(i), 36)
@@ -116,14 +128,17 @@ func (s *stagedKey) load(l *Loader, r rdb.Record) {
 		s.parts.abandon()
 	case !r.Last:
 	case s.kept:
-		l.keep(s.final)
 		s.parts.abandon()
+		if err := l.keep(s.final.db, []keptKey{{key: s.final.key, expiresAt: s.parts.expiresAt, value: s.value}}); err != nil {
+			l.fail(s.final.explain(err))
+		}
 	default:
 		l.keys.Add(1)
 	}
 }
 
 func (s *stagedKey) add(r rdb.Record) (err error) {
+	s.value.add(r.Value)
 	if r.First {
 		s.kept, err = s.exists()
 	}

@@ -32,14 +32,18 @@ type largeKey struct {
 	spooled  *spooledStream
 }
 
-func newLargeKey(l *Loader, first rdb.Record) *largeKey {
-	measures := [...]string{
+// measureOf returns the command that returns the length of a key.
+func measureOf(t rdb.Type) string {
+	return [...]string{
 		rdb.TypeString: "STRLEN", rdb.TypeList: "LLEN", rdb.TypeSet: "SCARD", rdb.TypeSortedSet: "ZCARD", rdb.TypeHash: "HLEN", rdb.TypeStream: "XLEN",
-		rdb.TypeJSON: "EXISTS",
-	}
+		rdb.TypeJSON: "EXISTS", rdb.TypeBloom: "EXISTS",
+	}[t]
+}
+
+func newLargeKey(l *Loader, first rdb.Record) *largeKey {
 	return &largeKey{
 		name: name{first.DB, first.Key}, ctx: l.ctx, client: l.target.Client(first.DB),
-		expiresAt: first.ExpiresAt, tempDir: l.options.TempDir, measure: measures[first.Value.Type],
+		expiresAt: first.ExpiresAt, tempDir: l.options.TempDir, measure: measureOf(first.Value.Type),
 	}
 }
 
@@ -162,10 +166,12 @@ func (k *largeKey) wrongLength(got, want int64) error {
 	return fmt.Errorf("%w: %s returned %d instead of %d", errChanged, k.measure, got, want)
 }
 
+// mostConflicts is how often a transaction may lose against the writes of another client.
+const mostConflicts = 20
+
 // append runs commands that make the key longer by n, exactly once. The length shows whether an earlier try has taken effect.
 // If an earlier try is still on its way, WATCH lets only one of the two run.
 func (k *largeKey) append(n int, commands ...command) error {
-	const mostConflicts = 20
 	want := k.length + int64(n)
 	try := func(tx endpoint.Conn) error {
 		length := redis.NewIntCmd(k.ctx, k.measure, k.key)
@@ -175,7 +181,7 @@ func (k *largeKey) append(n int, commands ...command) error {
 		case length.Val() != k.length:
 			return k.wrongLength(length.Val(), k.length)
 		}
-		return k.transact(tx, commands)
+		return transact(k.ctx, tx, commands)
 	}
 	for range mostConflicts {
 		err := endpoint.Retry(k.ctx, func() error { return k.client.Watch(k.ctx, try, string(k.key)) })
@@ -188,12 +194,12 @@ func (k *largeKey) append(n int, commands ...command) error {
 }
 
 // transact runs commands in a MULTI. If the target has refused one, it returns that reason rather than EXECABORT.
-func (k *largeKey) transact(tx endpoint.Conn, commands []command) error {
+func transact(ctx context.Context, tx endpoint.Conn, commands []command) error {
 	p := tx.TxPipeline()
 	for _, args := range commands {
-		p.Do(k.ctx, args...)
+		p.Do(ctx, args...)
 	}
-	replies, err := p.Exec(k.ctx)
+	replies, err := p.Exec(ctx)
 	for _, reply := range replies {
 		if reply.Err() != nil && endpoint.Code(reply.Err()) != "EXECABORT" {
 			return reply.Err()

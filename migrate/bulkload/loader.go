@@ -23,7 +23,7 @@ const (
 	batchBytes  = 256 << 10
 )
 
-// Options change how a Loader writes. Its functions are called by Add.
+// Options change how a Loader writes. Its functions are called by Add, except Differs.
 type Options struct {
 	// Selection drops keys and renumbers databases. The Loader's methods take the numbers of the source.
 	Selection selection.Selection
@@ -31,8 +31,10 @@ type Options struct {
 	Ledger *ledger.Ledger
 	// KeepExisting writes only the keys that the target lacks. It excludes Ledger.
 	KeepExisting bool
-	// KeptSample, if set, gets the quoted names of the keys that KeepExisting skips, until its buffer is full.
-	KeptSample chan<- string
+	// Siblings, if set, returns the values of a string, newest first, or nil if it has only one value. It excludes Ledger, and needs a Rondo.
+	Siblings func(db int, key []byte) ([][]byte, error)
+	// Differs, if set, gets a phrase that names each key in Counts.Differing, and says why. It is called concurrently.
+	Differs func(text string)
 	// Expiry, if set, maps every expiry of a key or a field, in ms since the Unix epoch.
 	Expiry func(ms int64) int64
 	// Notice, if set, gets a sentence for the user about data that was left out.
@@ -47,6 +49,7 @@ type Counts struct {
 	Expired   int64 // keys that were deleted because they had expired
 	Deleted   int64 // keys that were deleted for a nil payload
 	Kept      int64 // keys that were skipped because of KeepExisting
+	Differing int64 // of the kept and written keys, those whose data the target lacks, wholly or in part
 	Libraries int64
 	Scripts   int64
 	Notices   int64
@@ -65,13 +68,13 @@ type Loader struct {
 	jobs    sync.WaitGroup // queued or running
 	large   *largeKey      // whose next part is expected
 	staged  *stagedKey     // writes large, with KeepExisting
-	skip    bool           // the next parts are those of a key that has expired
+	skip    bool           // the next parts are those of a key that has expired, or was written with its siblings
 	closed  bool
 
 	stringLen int // of the parts of the large string so far
 	bulkLimit int // the target's proto-max-bulk-len when it was last read
 
-	keys, expired, deleted, kept, libraries, scripts, notices atomic.Int64
+	keys, expired, deleted, kept, differing, libraries, scripts, notices atomic.Int64
 }
 
 // worker runs jobs one after the other.
@@ -185,7 +188,7 @@ func (l *Loader) Close() error {
 func (l *Loader) Counts() Counts {
 	return Counts{
 		Keys: l.keys.Load(), Expired: l.expired.Load(), Deleted: l.deleted.Load(), Kept: l.kept.Load(),
-		Libraries: l.libraries.Load(), Scripts: l.scripts.Load(), Notices: l.notices.Load(),
+		Differing: l.differing.Load(), Libraries: l.libraries.Load(), Scripts: l.scripts.Load(), Notices: l.notices.Load(),
 	}
 }
 
@@ -248,6 +251,8 @@ func (l *Loader) addKey(r rdb.Record) {
 	switch {
 	case r.First && r.ExpiresAt != 0 && r.ExpiresAt <= time.Now().UnixMilli():
 		l.write(r.DB, write{key: r.Key, count: &l.expired})
+		l.skip = !r.Last
+	case r.First && l.addSiblings(r):
 		l.skip = !r.Last
 	case r.Value.Type == rdb.TypeBloom && !l.target.IsRondo():
 		l.fail(name{r.DB, r.Key}.explain(rdb.ErrFilter))
@@ -314,7 +319,7 @@ func (l *Loader) addPart(r rdb.Record) {
 		l.submit(in)
 		l.large, l.stringLen = newLargeKey(l, r), 0
 		if l.options.KeepExisting {
-			l.staged = stage(l.large)
+			l.staged = stage(l.large, l.seed)
 		}
 	}
 	k, staged := l.large, l.staged

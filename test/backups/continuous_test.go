@@ -116,7 +116,7 @@ func (a *archived) awaitRange(from, to time.Time) (found timeRange) {
 }
 
 func (a *archived) startRestoreKeys(target *site, at time.Time) *command {
-	return a.start(append([]string{"backup", "restore-keys", "--at", timeText(at), "--from", a.location, "--all", "--replace", "--to", "redis://" + target.nodes[0].Forward}, a.keyFlags...)...)
+	return a.start(append([]string{"backup", "restore-keys", "--at", timeText(at), "--from", a.location, "--all", "--to", "redis://" + target.nodes[0].Forward}, a.keyFlags...)...)
 }
 
 func (a *archived) startRestore(target *site, at time.Time) *command {

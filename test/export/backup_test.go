@@ -61,16 +61,16 @@ func TestKeysOfLocalBackup(t *testing.T) {
 		t.Helper()
 		rondo(t, status, message, append([]string{"backup", "restore-keys", dir, "--to", addr}, flags...)...)
 	}
-	restore(0, "Keys restored: 3.\nKeys skipped because they exist: 3.", "--prefix", "a:")
+	restore(1, "Keys restored: 3.\nKeys skipped because they exist: 3.", "--prefix", "a:")
 	expect(t, addr, 2, "[old <nil> new new new]", "MGET", "a:lost", "b:lost", "a:changed", "a:large changed", "a:hash")
 	expect(t, addr, 2, "3", "LLEN", "a:large lost")
 	expect(t, addr, 2, "-1", "TTL", "a:large lost")
 	expect(t, addr, 2, "7", "DBSIZE")
 	expect(t, addr, 2, "[]", "FUNCTION", "LIST")
+	restore(1, `Not restored: key "a:changed" in database 2`, "--prefix", "a:")
+	restore(1, `Not restored: key "a:large changed" in database 2`, "--prefix", "a:large")
 	restore(0, "Keys restored: 7.", "--db", "2", "--replace")
 	restore(0, "Keys skipped because they exist: 7.", "--all")
-	restore(0, `key "a:changed" in database 2`, "--prefix", "a:")
-	restore(0, `key "a:large changed" in database 2`, "--prefix", "a:large")
 	restore(1, "either --all or", "--all", "--db", "2")
 	expect(t, addr, 2, "[old old new]", "MGET", "a:changed", "b:lost", "a:later")
 	expect(t, addr, 2, "[5000000000]", "HEXPIRETIME", "a:hash", "FIELDS", 1, "f")
@@ -94,6 +94,23 @@ func TestKeysOfLocalBackup(t *testing.T) {
 	must(t, os.WriteFile(files[0], []byte("damaged"), 0o600))
 	restore(1, "The cluster is unchanged", "--db", "2:3")
 	expect(t, addr, 3, "0", "DBSIZE")
+}
+
+func TestSiblingsOfABackup(t *testing.T) {
+	t.Parallel()
+	node := harness.StartRondo(t, harness.Options{Flags: []string{"--keyspaces", `[{prefix: "cart:", conflict: siblings}]`, "--partition.slots", "1024"}})
+	addr, dir := node.Forward, filepath.Join(node.Dir, "backups", "monday")
+	expect(t, addr, 2, "OK", "SET", "cart:7", "eggs", "CTX", "")
+	expect(t, addr, 2, "OK", "SET", "cart:7", "bread", "CTX", "")
+	rondo(t, 0, "done", "admin", "backup", "monday", "--addr", node.Admin)
+	rondo(t, 0, "Keys restored: 1.", "backup", "restore-keys", dir, "--db", "2:3", "--to", addr)
+	reply, err := connect(t, addr, 3).Do(t.Context(), "GETCTX", "cart:7").Slice()
+	if err != nil || fmt.Sprint(reply[1]) != "[bread eggs]" {
+		t.Errorf("the restored cart: %v, %v", reply, err)
+	}
+	const notice = `left out the older siblings (1) of the key "cart:7" of database 2`
+	rondo(t, 0, notice, "export", "--backup", dir, newFile(t))
+	rondo(t, 0, notice, "export", "--from", addr, newFile(t))
 }
 
 // TestKeysOfClusterBackup reads backups in which no member has all keys.

@@ -68,9 +68,7 @@ func (p Process) LocationSettings(cmd *cobra.Command, named bool) (conf.Loaded, 
 // ClientURL returns the URL of the cluster port of the node with these settings.
 func ClientURL(cfg conf.Config) string {
 	host, port, _ := net.SplitHostPort(cfg.Listen) // conf.Load has checked it
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1"
-	}
+	host = ReachableHost(cfg, host)
 	if cfg.TLSCert == "" {
 		return "redis://" + net.JoinHostPort(host, port)
 	}
@@ -78,6 +76,18 @@ func ClientURL(cfg conf.Config) string {
 		host = AdvertisedHost(cfg)
 	}
 	return "rediss://" + net.JoinHostPort(host, port)
+}
+
+// ReachableHost returns the host at which a command reaches a port that the node with these settings binds to host.
+func ReachableHost(cfg conf.Config, host string) string {
+	if host != "" && !net.ParseIP(host).IsUnspecified() {
+		return host
+	}
+	// Without its data directory, the node runs on another machine.
+	if _, err := os.Stat(cfg.Dir); err != nil && cfg.Advertise != "" {
+		return AdvertisedHost(cfg)
+	}
+	return "127.0.0.1"
 }
 
 // AdvertisedHost returns the setting advertise without its port.
