@@ -3,8 +3,11 @@ package node
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/rondokv/rondo/admin/adminapi"
 )
 
 const (
@@ -34,7 +37,7 @@ func (e expiring) isSoon(now time.Time) bool {
 	return e.until.Sub(now) <= min(warnBefore, e.until.Sub(e.from)/3)
 }
 
-// expiryWatch reports when the certificates in use expire, as metrics and in the log.
+// expiryWatch reports when the certificates in use expire, as metrics, in the log and in the status.
 type expiryWatch struct {
 	log  *slog.Logger
 	stop context.CancelFunc // nil until start
@@ -99,6 +102,18 @@ func (w *expiryWatch) look(now time.Time) (all []expiring) {
 		for _, e := range *c.expiries.Load() {
 			e.use = use + e.use
 			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// due returns the certificates that expire soon or have expired. It leaves out an expired authority, whose file may also have its successor.
+func (w *expiryWatch) due(now time.Time) (all []adminapi.Certificate) {
+	settings := map[string]string{"client": "tls.cert", "client-ca": "tls.client-ca", "peer": "peer-tls", "peer-ca": "ca.crt of peer-tls"}
+	for _, e := range w.look(now) {
+		expired := now.After(e.until)
+		if e.isSoon(now) && (!expired || !strings.HasSuffix(e.use, "-ca")) {
+			all = append(all, adminapi.Certificate{Setting: settings[e.use], Until: e.until, Expired: expired})
 		}
 	}
 	return all

@@ -61,6 +61,8 @@ type Options struct {
 	AskedClients int
 	// Source says where the value of a setting came from, as conf.Loaded.Source does.
 	Source func(setting string) string
+	// Reload returns the settings that the next start would get. It may be nil.
+	Reload func() (conf.Config, error)
 	// Embedded says that the process belongs to another program, and goes on after the node has stopped.
 	Embedded bool
 	// Host replaces the machine's network, disk and clocks. It may be nil.
@@ -106,6 +108,7 @@ type Node struct {
 	events    server.KeyEvents
 	peerCerts *credentials // nil: links have no TLS
 	expiry    *expiryWatch
+	reload    func() (conf.Config, error)
 	publisher editPublisher
 	disks     disks
 	eraser    *eraser.Eraser // nil without a tier
@@ -131,6 +134,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	// Room for a failure of the store, a SHUTDOWN and a conflict of ids at the same time.
 	n := &Node{log: o.Log, out: o.Out, version: o.Version, lender: o.Lender, ended: make(chan error, 3), replicas: 1, configured: cfg.Replicas}
 	n.embedded, n.host = o.Embedded, host
+	n.reload = o.Reload
 	n.expiry = newExpiryWatch(n.log)
 	n.expiry.start(ctx)
 	defer func() {
@@ -262,6 +266,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 		Core:        func() *cluster.Node { return n.core },
 		Server:      n.serving.Load,
 		Outboxes:    n.outboxes,
+		Files:       n.fileReporter(cfg),
 
 		NeedsLocalQuorum: func() bool { return needsLocalQuorum(n.settings.current()) },
 	})

@@ -216,6 +216,15 @@ func clientConfig(cert tls.Certificate, pool *x509.CertPool) (*tls.Config, error
 // peerTLS reads the certificates of setting peer-tls for the node self; nil if that is not set. Each handshake gets the present ones
 // through GetConfigForClient.
 func peerTLS(cfg conf.Config, self peer.Peer, log *slog.Logger) (*credentials, error) {
+	return peerCredentials(cfg, self, log, func(refusal error) error {
+		// A standalone node with such a certificate must keep serving its clients after an upgrade.
+		log.Error("other nodes will refuse the certificate of this node", "reason", refusal)
+		return nil
+	})
+}
+
+// peerCredentials is peerTLS. For an invalid certificate that names the node's id, it returns the result of invalidID.
+func peerCredentials(cfg conf.Config, self peer.Peer, log *slog.Logger, invalidID func(refusal error) error) (*credentials, error) {
 	if cfg.PeerTLS == "" {
 		return nil, nil
 	}
@@ -234,11 +243,12 @@ func peerTLS(cfg conf.Config, self peer.Peer, log *slog.Logger) (*credentials, e
 		}
 		if err := peer.CheckChain(chain, pool, x509.ExtKeyUsageServerAuth, time.Time{}); err != nil {
 			err = fmt.Errorf("%s: %s: %w%s", name, files.cert, err, remedy(err))
-			if !peer.HasID(chain[0]) {
+			if peer.HasID(chain[0]) {
+				err = invalidID(err)
+			}
+			if err != nil {
 				return nil, err
 			}
-			// A standalone node with such a certificate must keep serving its clients after an upgrade.
-			log.Error("other nodes will refuse the certificate of this node", "reason", err)
 		}
 		return &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: pool, MinVersion: tls.VersionTLS13, GetConfigForClient: now}, nil
 	}

@@ -55,6 +55,7 @@ func Judge(p *Ring) Health {
 			"If this lasts, stop this node, empty its directory, and start it with --join.")
 		return j.Health
 	}
+	j.mismatches()
 	j.localQuorums()
 	j.quorum()
 	j.writes(p.Members)
@@ -66,6 +67,8 @@ func Judge(p *Ring) Health {
 	j.liveMembers(p.Members)
 	j.copies()
 	j.sharedAddresses()
+	j.certificates(p.Members, true)
+	j.startFaults(p.Members)
 	if j.Verdict == Healthy {
 		j.allWell()
 		j.smallDatacenters()
@@ -73,6 +76,7 @@ func Judge(p *Ring) Health {
 	j.change()
 	j.leavingOutboxes()
 	j.clocks(p.Members)
+	j.certificates(p.Members, false)
 	return j.Health
 }
 
@@ -104,10 +108,13 @@ func (j *judgement) withoutRing() {
 			}
 			j.writes([]Member{*j.p.Local})
 			j.liveMembers([]Member{*j.p.Local})
+			j.certificates([]Member{*j.p.Local}, true)
+			j.startFaults([]Member{*j.p.Local})
 		}
 		j.find(Healthy, standaloneText, "")
 		if j.p.Local != nil {
 			j.clocks([]Member{*j.p.Local})
+			j.certificates([]Member{*j.p.Local}, false)
 		}
 	case StateWaiting:
 		j.find(NoQuorum, "This node waits to be admitted to a ring, and serves no keys yet. Ask a member for the health of the ring.", "")
@@ -167,8 +174,8 @@ func (j *judgement) quorum() {
 		text += fmt.Sprintf(" No copy at all is reachable for %d of them.", p.Dead)
 	}
 	j.find(NoQuorum, text, "")
-	// Members that said goodbye are not on the other side of a split.
-	unheard := where(p.Members, func(m *Member) bool { return !m.Alive && m.State != "left" })
+	// Members that said goodbye, or that answer with another key, are not on the other side of a split.
+	unheard := where(p.Members, func(m *Member) bool { return !m.Alive && m.State != "left" && m.Mismatch == "" })
 	if 2*len(unheard) > len(p.Members) {
 		j.find(NoQuorum, "This node reaches only a minority of the members. If the other members are running, the network is split, and they may still serve.",
 			"Start the nodes that are down. If they have new addresses, restart this node with --join and a new address. "+
@@ -208,7 +215,7 @@ func (j *judgement) absentMembers() {
 	inRacks := j.absentRacks()
 	left := where(j.p.Members, func(m *Member) bool {
 		named := m.Doubt == "" && slices.ContainsFunc(inRacks, func(o Member) bool { return o.ID == m.ID })
-		return !m.Alive && m.Sickness == "" && !named
+		return !m.Alive && m.Sickness == "" && m.Mismatch == "" && !named
 	})
 	for len(left) > 0 {
 		first := left[0]

@@ -151,6 +151,10 @@ type Member struct {
 
 	NoClusterCommands bool `json:"no_cluster_commands,omitempty"` // it has cluster.commands: no
 
+	Mismatch Mismatch `json:"mismatch,omitempty"` // why a member that is running does not count as alive
+
+	Files
+
 	Tier TierState `json:"tier,omitempty"` // empty without a tier
 
 	BackupProblem string `json:"backup_problem,omitempty"` // as in NodeStats

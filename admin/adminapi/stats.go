@@ -47,6 +47,8 @@ type NodeStats struct {
 	// BackupProblem says in sentences why automatic backups or prunes fail or wait. Only the node that leads them has it.
 	BackupProblem string `json:"backup_problem,omitempty"`
 
+	Files
+
 	Outboxes []Outbox `json:"outboxes,omitempty"` // one for each reader; none if the node is starting
 
 	Backup *LastBackup `json:"backup,omitempty"`

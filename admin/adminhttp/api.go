@@ -46,6 +46,9 @@ type Options struct {
 	Core       func() *cluster.Node      // called only if State is nil
 	Server     func() *server.Server     // returns nil until the node serves clients
 	Outboxes   func() []adminapi.Outbox  // likewise; may be nil
+
+	// Files reads the files that the node needs for a start. It may be nil.
+	Files func() adminapi.Files
 }
 
 // API is the admin API of one node.

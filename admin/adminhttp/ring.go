@@ -173,7 +173,8 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 		// Damage that was repaired is no fault any more.
 		m.Starting, m.Unwritable, m.Damaged, m.ClosedPartitions = n.Starting, n.Unwritable, n.Unrepaired, n.ClosedPartitions
 		m.MovesIdleSeconds, m.Tier, m.ClockAheadMs, m.TimeUnconfirmed = n.MovesIdleSeconds, n.Tier.State, n.ClockAheadMs, n.TimeUnconfirmed
-		if m.BackupProblem = n.BackupProblem; !n.Starting {
+		m.BackupProblem, m.Files = n.BackupProblem, n.Files
+		if !n.Starting {
 			m.Usage, m.Outboxes = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}, n.Outboxes
 		}
 	}
@@ -223,6 +224,9 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) (adminapi.Rin
 			Vnodes: vnodes, Share: float64(vnodes) / float64(p.Partitions*p.Replicas), Firsts: firsts, Primary: primarySlots(t, a.ID), Leaving: d.Leaving,
 			Departing: c.Document.Departs(d),
 		})
+		if !alive[a.ID] {
+			p.Members[i].Mismatch = mismatchOf(m, a, g)
+		}
 		if s := m.Gossip().Sickness(a.ID); s.Sick() {
 			p.Members[i].Sickness = s.String()
 		}
@@ -285,6 +289,19 @@ func standing(m *member.Membership, v gossip.View, id object.NodeID, alive bool)
 		return gossip.Suspect.String(), adminapi.DoubtClock
 	}
 	return gossip.Suspect.String(), gossip.LinkDown.String()
+}
+
+// mismatchOf returns the setting that keeps a member apart from this node. g is zero if gossip has not heard of the member.
+func mismatchOf(m *member.Membership, a member.Addresses, g gossip.Member) adminapi.Mismatch {
+	switch link := m.Links().Mismatch(a.ID); {
+	case m.Gossip().OtherKey(a.Gossip, g.LastHeard):
+		return adminapi.MismatchGossipKey
+	case link == peer.BadCertificate:
+		return adminapi.MismatchCertificate
+	case link == peer.OneSidedTLS && g.ID == a.ID && g.Up(): // a proxy in front of a dead node closes connections too
+		return adminapi.MismatchPeerTLS
+	}
+	return ""
 }
 
 // applicants returns the nodes that wait to replace a member, and the nodes that the conductor knows to be joining.

@@ -125,7 +125,13 @@ func collate[T any](own T, bodies [][]byte, members []string, idOf func(T) strin
 }
 
 func (api *API) ownStats() adminapi.NodeStats {
-	return api.watched.ownStats.get(context.Background(), ownFor, api.sample)
+	return api.watched.ownStats.get(context.Background(), ownFor, func() adminapi.NodeStats {
+		n := api.sample()
+		if api.node.Files != nil { // not in sample, which also runs while nobody asks
+			n.Files = api.node.Files()
+		}
+		return n
+	})
 }
 
 // unknownFreeBytes is more than any disk has. The store reports such a figure if the file system does not know its free space.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -60,6 +61,27 @@ func openLog(cfg conf.Config, stderr io.Writer) (*nodeLog, error) {
 	l.limit = logging.NewLimiter(newLogHandler(out, cfg, &slog.HandlerOptions{Level: l.level}))
 	l.Logger = slog.New(l.limit)
 	return l, nil
+}
+
+// checkLogFile returns why openLog would fail. It creates no file, because logrotate may be about to create it.
+func checkLogFile(path string) error {
+	if path == "" {
+		return nil
+	}
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		_, err = os.Stat(filepath.Dir(path))
+	case err == nil && (info.Mode().IsRegular() || info.IsDir()): // opening a pipe could block
+		var f *os.File
+		if f, err = os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0); err == nil {
+			err = f.Close()
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("log.file: %w", err)
+	}
+	return nil
 }
 
 // hangup handles SIGHUP: logrotate has renamed the file, and expects a new one.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -40,7 +41,7 @@ in the file that --config names; docs/configuration.md lists them.`,
 			stdout, stderr := queued(p.Out, l.Config), queued(p.Err, l.Config)
 			defer stderr.Close()
 			defer stdout.Close()
-			if err := serve(cmd.Context(), l, cli.Process{Env: p.Env, Out: stdout, Err: stderr}); err != nil {
+			if err := serve(cmd.Context(), l, reloader(cmd, l, p.Env), cli.Process{Env: p.Env, Out: stdout, Err: stderr}); err != nil {
 				return cli.ExitStatus(cli.PrintError(stderr, "rondo", err)) // through the queue, or a blocked reader would keep the process alive
 			}
 			return nil
@@ -50,8 +51,25 @@ in the file that --config names; docs/configuration.md lists them.`,
 	return cmd
 }
 
+// reloader returns node.Options.Reload for a node that has started with l.
+func reloader(cmd *cobra.Command, l conf.Loaded, env []string) func() (conf.Config, error) {
+	if info, err := os.Stat(l.File); err == nil && !info.Mode().IsRegular() { // a pipe can be read only once
+		return nil
+	}
+	return func() (conf.Config, error) {
+		l, err := conf.Load(cmd.Flags(), "", env)
+		if err != nil {
+			return conf.Config{}, err
+		}
+		if err := checkLogFile(l.LogFile); err != nil {
+			return conf.Config{}, err
+		}
+		return l.Resolve(conf.Machine{})
+	}
+}
+
 // serve runs a node until ctx ends, the node fails or a client shuts it down.
-func serve(ctx context.Context, l conf.Loaded, p cli.Process) (err error) {
+func serve(ctx context.Context, l conf.Loaded, reload func() (conf.Config, error), p cli.Process) (err error) {
 	cfg, err := l.Resolve(conf.Probe(l.Dir))
 	if err != nil {
 		return err
@@ -75,6 +93,7 @@ func serve(ctx context.Context, l conf.Loaded, p cli.Process) (err error) {
 	cfg = node.LimitClients(cfg, log.Logger)
 	defer node.GovernCores(cfg, p.Env)()
 	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.Out, Version: version(), Source: l.Source, Lender: lender, AskedClients: l.MaxClients}
+	o.Reload = reload
 	return node.Run(ctx, cfg, o, func(n *node.Node) {
 		if cfg.LogFormat == conf.LogText {
 			_, _ = fmt.Fprint(p.Out, welcome(n.Info())) // a closed stdout is no reason not to serve

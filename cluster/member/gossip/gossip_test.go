@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -220,6 +221,12 @@ func TestOtherClusterAndOtherKey(t *testing.T) {
 				}
 				if !c.logged(" tries=") {
 					t.Error("no reason told")
+				}
+				if got := c.OtherKey(a.Address(), time.Time{}); got != strings.HasSuffix(name, "key") {
+					t.Errorf("the key counts as the cause: %t", got)
+				}
+				if b.OtherKey(a.Address(), time.Time{}) || c.OtherKey(a.Address(), time.Now()) {
+					t.Error("the right key, or an outdated join, counts as another key")
 				}
 			})
 		})

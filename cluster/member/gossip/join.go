@@ -218,22 +218,26 @@ func (g *Gossip) ReachedSeeds() []string {
 	return slices.Sorted(maps.Values(g.reached))
 }
 
-// joiner is a transport that keeps the error of a join's dial, which memberlist returns only as text.
+// joiner is a transport that keeps the connection of each join.
 type joiner struct {
 	memberlist.NodeAwareTransport
-	joins  atomic.Uint64
-	failed sync.Map // by the name of a join that is under way: *error
+	joins atomic.Uint64
+	conns sync.Map // by the name of a join that is under way: *joinConn
+
+	otherKeys otherKeys
 }
 
 // join exchanges state with the node at an IP address. memberlist passes a name in front of the address to the transport, and does not send it.
 func (j *joiner) join(ml *memberlist.Memberlist, addr string) error {
 	name := "join " + strconv.FormatUint(j.joins.Add(1), 10)
-	var dialErr error
-	j.failed.Store(name, &dialErr)
-	defer j.failed.Delete(name)
+	var conn joinConn
+	j.conns.Store(name, &conn)
+	defer j.conns.Delete(name)
 	_, err := ml.Join([]string{name + "/" + addr})
-	if dialErr != nil {
-		return dialErr
+	// A node that hangs, stops or has another cluster name sends no whole answer.
+	j.otherKeys.note(addr, err != nil && conn.answered && !conn.broken)
+	if conn.dialErr != nil {
+		return conn.dialErr
 	}
 	return oneLine(err)
 }
@@ -241,10 +245,16 @@ func (j *joiner) join(ml *memberlist.Memberlist, addr string) error {
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
 func (j *joiner) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	conn, err := j.NodeAwareTransport.DialAddressTimeout(a, timeout)
-	if dialErr, ok := j.failed.Load(a.Name); ok {
-		*dialErr.(*error) = err
+	found, isJoin := j.conns.Load(a.Name)
+	if !isJoin {
+		return conn, err
 	}
-	return conn, err
+	watched := found.(*joinConn)
+	watched.Conn, watched.dialErr = conn, err
+	if err != nil {
+		return nil, err
+	}
+	return watched, nil
 }
 
 // oneLine returns the error of a single address without memberlist's list around it, which prints on several lines.

@@ -27,6 +27,7 @@ type link struct {
 	wantsPassword atomic.Bool // see Links.WantsPassword
 	tooOld        atomic.Bool // see Links.TooOld
 	unfinished    atomic.Bool // see Links.Unfinished
+	mismatch      mismatchWatch
 
 	mu      sync.Mutex
 	to      route

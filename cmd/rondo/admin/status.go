@@ -47,7 +47,8 @@ Above 20 nodes, it shows the racks and the nodes that need attention, and
 --wide lists all nodes.
 
 With --check the exit status is 0 for HEALTHY, 1 for DEGRADED, 2 for NO QUORUM,
-and 3 if the node gives no answer.`,
+and 3 if the node gives no answer. The ring is also DEGRADED while a member could
+not start again with its present configuration file and certificates.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.watch {
 				if err := o.watchRing(cmd.Context(), &ringSource{node: o.client()}, ringGoal{}); err != nil || !check {
@@ -206,6 +207,8 @@ func memberState(m *adminapi.Member) string {
 	switch {
 	case m.Sickness != "":
 		return "SICK(" + m.Sickness + ")"
+	case m.Mismatch != "":
+		return "REFUSED(" + string(m.Mismatch) + ")"
 	case m.Doubt != "":
 		return "SUSPECT"
 	case !m.Alive:
@@ -314,7 +317,7 @@ func urgencyOf(p *adminapi.Ring, m *adminapi.Member) urgency {
 	switch {
 	case !m.Alive:
 		return absent
-	case memberState(m) != "up", m.Unwritable != "", m.Damaged, m.ClosedPartitions > 0, m.TimeUnconfirmed:
+	case memberState(m) != "up", m.Unwritable != "", m.Damaged, m.ClosedPartitions > 0, m.TimeUnconfirmed, m.StartFault != "":
 		return faulty
 	case m.Leaving, m.Departing:
 		return leaving

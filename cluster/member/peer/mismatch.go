@@ -1,0 +1,72 @@
+package peer
+
+import (
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// Mismatch is a fault of the TLS settings that keeps a peer from accepting connections.
+type Mismatch uint8
+
+// The mismatches.
+const (
+	NoMismatch Mismatch = iota
+	// OneSidedTLS means that the peer closes each connection without an answer, as it does if only one of the two nodes has TLS.
+	OneSidedTLS
+	// BadCertificate means that one of the two nodes refuses the certificate of the other node.
+	BadCertificate
+)
+
+// lastingAfter is how many attempts in a row show a mismatch. A node that is stopping closes one or two connections without an answer.
+const lastingAfter = 3
+
+// Mismatch returns why the last attempts to connect to a peer have failed.
+func (l *Links) Mismatch(id object.NodeID) Mismatch {
+	if k := (*l.links.Load())[id]; k != nil {
+		return Mismatch(k.mismatch.lasting.Load())
+	}
+	return NoMismatch
+}
+
+// mismatchWatch follows the attempts to connect of one link.
+type mismatchWatch struct {
+	lasting atomic.Uint32 // a Mismatch
+
+	// Only the link's goroutine uses these fields.
+	last  Mismatch
+	times int // in a row
+}
+
+// note takes the result of each attempt.
+func (w *mismatchWatch) note(err error) {
+	if m := mismatchOf(err); m != w.last {
+		w.last, w.times = m, 0
+		w.lasting.Store(uint32(NoMismatch))
+	}
+	w.times++
+	if w.times >= lastingAfter {
+		w.lasting.Store(uint32(w.last))
+	}
+}
+
+func mismatchOf(err error) Mismatch {
+	op, isOp := errors.AsType[*net.OpError](err)
+	refused, isRefusal := errors.AsType[*RefusedError](err)
+	switch {
+	case isOp && op.Op == "remote error", // a TLS alert
+		isRefusal && refused.Reason == RefusedIdentity,
+		errors.Is(err, ErrIdentity),
+		errors.As(err, new(x509.UnknownAuthorityError)),
+		errors.As(err, new(x509.CertificateInvalidError)):
+		return BadCertificate
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return OneSidedTLS
+	}
+	return NoMismatch
+}
