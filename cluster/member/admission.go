@@ -77,7 +77,7 @@ func (m *Membership) fitsMembers(v gossip.View) error {
 		if m.links.Load().TooOld(g.ID) {
 			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), peer.ErrTooOld)
 		}
-		if m.links.Load().WantsPassword(g.ID) {
+		if m.links.Load().Mismatch(g.ID) == peer.NoPassword {
 			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), errNoPassword)
 		}
 		if g.Up() && g.OneSlot != m.meta.OneSlot {

@@ -23,8 +23,7 @@ func (k *link) run() {
 		h, err := k.connect()
 		k.tooOld.Store(errors.Is(err, ErrTooOld))
 		k.unfinished.Store(errors.Is(err, ErrUnfinished))
-		refused, _ := errors.AsType[*RefusedError](err)
-		k.wantsPassword.Store(refused != nil && refused.Reason == RefusedPassword)
+		k.mismatch.note(err)
 		expected := unknown.excuses(err, k.links.now())
 		if err != nil {
 			k.failed(err, expected)

@@ -315,12 +315,6 @@ func (l *Links) TooOld(id object.NodeID) bool {
 	return k != nil && k.tooOld.Load()
 }
 
-// WantsPassword reports whether the last attempt to connect to a peer failed with RefusedPassword.
-func (l *Links) WantsPassword(id object.NodeID) bool {
-	k := (*l.links.Load())[id]
-	return k != nil && k.wantsPassword.Load()
-}
-
 // Unfinished reports whether the last attempt to connect to a peer failed with ErrUnfinished.
 func (l *Links) Unfinished(id object.NodeID) bool {
 	k := (*l.links.Load())[id]

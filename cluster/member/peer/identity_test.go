@@ -83,6 +83,33 @@ func TestTLS(t *testing.T) {
 	b.await(t, "messages", func() bool { return b.count() == 100 })
 }
 
+func TestMismatchesAreRecognised(t *testing.T) {
+	ca, other := newAuthority(t), newAuthority(t)
+	for name, c := range map[string]struct {
+		second *tls.Config
+		want   Mismatch
+	}{
+		"no TLS":            {nil, OneSidedTLS},
+		"another authority": {other.config(Identity(2)), BadCertificate},
+	} {
+		var links []*Links
+		var peers []Peer
+		for i, config := range []*tls.Config{ca.config(Identity(1)), c.second} {
+			o := Options{Self: object.NodeID(i + 1), Listener: listen(t), TLS: config, Limits: Limits{BackoffMin: time.Millisecond, BackoffMax: time.Millisecond}}
+			links = append(links, newNode(t, o).links)
+			peers = append(peers, Peer{ID: o.Self, Addr: o.Listener.Addr().String()})
+		}
+		for i, l := range links {
+			l.SetPeers(peers)
+			for deadline := time.Now().Add(hangLimit); l.Mismatch(peers[1-i].ID) != c.want; <-time.After(time.Millisecond) {
+				if time.Now().After(deadline) {
+					t.Fatalf("%s: node %d has found mismatch %d", name, i+1, l.Mismatch(peers[1-i].ID))
+				}
+			}
+		}
+	}
+}
+
 func TestTLSNeedsTheNodesOwnCertificate(t *testing.T) {
 	ca := newAuthority(t)
 	l := listen(t)

@@ -21,13 +21,12 @@ type link struct {
 	wake  chan struct{} // for the writer: there are messages, or its connection is lost
 	kick  chan struct{} // for the dialer: do not wait any longer
 
-	crowded       atomic.Bool // see Links.Crowded
-	survivor      atomic.Bool // Peer.Former
-	waiting       atomic.Bool // Peer.Waiting
-	wantsPassword atomic.Bool // see Links.WantsPassword
-	tooOld        atomic.Bool // see Links.TooOld
-	unfinished    atomic.Bool // see Links.Unfinished
-	mismatch      mismatchWatch
+	crowded    atomic.Bool // see Links.Crowded
+	survivor   atomic.Bool // Peer.Former
+	waiting    atomic.Bool // Peer.Waiting
+	tooOld     atomic.Bool // see Links.TooOld
+	unfinished atomic.Bool // see Links.Unfinished
+	mismatch   mismatchWatch
 
 	mu      sync.Mutex
 	to      route

@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Mismatch is a fault of the TLS settings that keeps a peer from accepting connections.
+// Mismatch is a fault of the security settings that keeps a peer from accepting connections.
 type Mismatch uint8
 
 // The mismatches.
@@ -21,6 +21,8 @@ const (
 	OneSidedTLS
 	// BadCertificate means that one of the two nodes refuses the certificate of the other node.
 	BadCertificate
+	// NoPassword means that this node waits for admission, and lacks the password that the peer demands.
+	NoPassword
 )
 
 // lastingAfter is how many attempts in a row show a mismatch. A node that is stopping closes one or two connections without an answer.
@@ -65,6 +67,8 @@ func mismatchOf(err error) Mismatch {
 		errors.As(err, new(x509.UnknownAuthorityError)),
 		errors.As(err, new(x509.CertificateInvalidError)):
 		return BadCertificate
+	case isRefusal && refused.Reason == RefusedPassword:
+		return NoPassword
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return OneSidedTLS
 	}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -192,14 +191,7 @@ func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
 	if err != nil || port == "0" {
 		return adminapi.Client{}, fmt.Errorf("%s has no fixed admin port: setting admin is %s", cfg.File, cfg.Admin)
 	}
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1"
-		// Without its data directory, the node runs on another machine.
-		if _, err := os.Stat(cfg.Dir); err != nil && cfg.Advertise != "" {
-			host = cli.AdvertisedHost(cfg)
-		}
-	}
-	c := adminapi.Client{Addr: net.JoinHostPort(host, port), Password: cfg.RequirePass, Dir: cfg.Dir}
+	c := adminapi.Client{Addr: net.JoinHostPort(cli.ReachableHost(cfg, host), port), Password: cfg.RequirePass, Dir: cfg.Dir}
 	if cfg.TLSCert == "" {
 		return c, nil
 	}
