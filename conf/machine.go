@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"bufio"
 	"io/fs"
 	"os"
 	"path"
@@ -47,19 +46,18 @@ func Probe(dir string) Machine {
 // under root.
 func memoryBytes(root fs.FS) int64 {
 	total := assumedMemory
-	if b, err := fs.ReadFile(root, "proc/meminfo"); err == nil {
-		if n, ok := memTotal(string(b)); ok {
-			total = n
-		}
+	if n, ok := numberIn(root, "proc/meminfo", "MemTotal:"); ok {
+		total = n * kb
 	}
 	for _, dir := range machine.CgroupDirs(root, "memory") {
-		for _, file := range []string{"memory.max", "memory.high", "memory.limit_in_bytes"} {
-			b, err := fs.ReadFile(root, path.Join(dir, file))
-			if err != nil {
-				continue
-			}
+		for _, limit := range []struct{ file, label string }{
+			{"memory.max", ""},
+			{"memory.high", ""},
+			{"memory.limit_in_bytes", ""},
+			{"memory.stat", "hierarchical_memory_limit"}, // includes the groups above a container, such as that of an ECS task
+		} {
 			// "max" and the huge number of version 1 both mean no limit.
-			if n, err := strconv.ParseInt(strings.TrimSpace(string(b)), 10, 64); err == nil && n > 0 {
+			if n, ok := numberIn(root, path.Join(dir, limit.file), limit.label); ok {
 				total = min(total, n)
 			}
 		}
@@ -67,14 +65,14 @@ func memoryBytes(root fs.FS) int64 {
 	return total
 }
 
-// memTotal reads "MemTotal:  24684020 kB".
-func memTotal(meminfo string) (int64, bool) {
-	lines := bufio.NewScanner(strings.NewReader(meminfo))
-	for lines.Scan() {
-		f := strings.Fields(lines.Text())
-		if len(f) == 3 && f[0] == "MemTotal:" && f[2] == "kB" {
-			n, err := strconv.ParseInt(f[1], 10, 64)
-			return n * kb, err == nil && n > 0
+// numberIn returns the positive number that follows a label at the start of a line of a file.
+func numberIn(root fs.FS, file, label string) (int64, bool) {
+	text, _ := fs.ReadFile(root, file) // a missing file has no lines
+	for line := range strings.Lines(string(text)) {
+		if rest, found := strings.CutPrefix(line, label); found {
+			digits, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+			n, err := strconv.ParseInt(digits, 10, 64)
+			return n, err == nil && n > 0
 		}
 	}
 	return 0, false

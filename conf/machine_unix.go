@@ -9,5 +9,5 @@ func diskBytes(dir string) (int64, bool) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, false
 	}
-	return int64(st.Blocks) * int64(st.Bsize), true //nolint:unconvert // the types differ by system
+	return sizeOf(&st), true
 }

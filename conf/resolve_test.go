@@ -122,6 +122,10 @@ func TestMemoryBytes(t *testing.T) {
 		{"in a container", map[string]string{"proc/meminfo": meminfo, "proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "536870912\n"}, 512 * mb},
 		{"version 1", map[string]string{"proc/meminfo": meminfo, "proc/self/cgroup": "4:memory:/docker/x\n3:cpu:/\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "536870912\n"}, 512 * mb},
 		{"version 1 without a limit", map[string]string{"proc/meminfo": meminfo, "proc/self/cgroup": "4:memory:/\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n"}, 24684020 * kb},
+		{"version 1 below a hidden group", map[string]string{
+			"proc/meminfo": meminfo, "proc/self/cgroup": "4:memory:/ecs/task/x\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat": "rss 4096\nhierarchical_memory_limit 1073741824\nhierarchical_memsw_limit 2147483648\n",
+		}, gb},
 		{"unreadable", map[string]string{"proc/meminfo": "MemTotal: lots kB\n", "proc/self/cgroup": "junk\n0::\n"}, assumedMemory},
 	} {
 		root := fstest.MapFS{}

@@ -15,5 +15,5 @@ func freeSpace(dir string) (int64, error) {
 	if err := unix.Statfs(dir, &fs); err != nil {
 		return 0, fmt.Errorf("free disk space of %s: %w", dir, err)
 	}
-	return int64(fs.Bavail * uint64(fs.Bsize)), nil
+	return int64(fs.Bavail * uint64(fs.Frsize)), nil
 }
