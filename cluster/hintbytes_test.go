@@ -71,7 +71,7 @@ func TestHintBound(t *testing.T) { synctest.Test(t, testHintBound) }
 func testHintBound(t *testing.T) {
 	c := newTestCluster(t, 3, 3)
 	for _, n := range c.nodes {
-		n.hints.bound = 500
+		n.hints.bound = func() int64 { return 500 }
 	}
 	c.Down[2].Store(true)
 	for i := range 100 {

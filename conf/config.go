@@ -129,15 +129,15 @@ type Config struct {
 	OneSlot        string // databases that keep all keys in one slot each; see OneSlotDatabases
 	Durability     Durability
 	ImportMode     ImportMode
-	HintsMaxBytes  int64 // bound of the hints; Auto before Resolve
-	DiskReserve    int64 // bytes kept free on the file system of Dir; Auto before Resolve
+	HintsMaxBytes  int64 // or Auto: see DiskLimits
+	DiskReserve    int64 // bytes kept free on the file system of Dir, or Auto: see DiskLimits
 	AcceptDataLoss bool  // open a store that is known to have lost writes
 
 	FeedDB         int    // 0: the change feed is off
 	FeedPrefixes   string // see FeedPrefixList
 	FeedEvents     string
 	FeedKeep       time.Duration
-	FeedMaxBytes   int64 // or Auto: see FeedLimit
+	FeedMaxBytes   int64 // or Auto: see DiskLimits
 	FeedValueBytes int64 // 0: expired entries have no values
 	FeedStreams    int
 	OutboxMaxBytes int64
@@ -307,7 +307,7 @@ func Default() Config {
 		FeedKeep:                24 * time.Hour,
 		FeedMaxBytes:            Auto,
 		FeedStreams:             1,
-		OutboxMaxBytes:          1 * gb,
+		OutboxMaxBytes:          defaultOutboxBytes,
 		HintsWindow:             3 * time.Hour,
 		RepairInterval:          10 * time.Minute,
 		CacheGrace:              10 * time.Minute,
@@ -372,7 +372,7 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// Resolve replaces every "auto" and every derived address by its value on
+// Resolve replaces every "auto", except those of DiskLimits, and every derived address by its value on
 // machine m. Listen with port 0 gives every derived address port 0.
 func (c Config) Resolve(m Machine) (Config, error) {
 	if err := c.Validate(); err != nil {
@@ -385,12 +385,9 @@ func (c Config) Resolve(m Machine) (Config, error) {
 	c.Listen, c.Forward, c.Peer, c.Gossip, c.Admin = a.listen, a.forward, a.peer, a.gossip, a.admin
 	c.Sentinel, c.SentinelData, c.ClusterReplicaListen = a.sentinel, a.sentinelData, a.replica
 	c.Cores = cmp.Or(c.Cores, m.Cores)
-	s := sizing.For(sizing.Machine{Cores: c.Cores, MemoryBytes: m.MemoryBytes, DiskBytes: m.DiskBytes},
-		sizing.Settings{MemoryLimit: c.MemoryLimit, CacheRows: c.CacheRows, CacheBlocks: c.CacheBlocks, DiskReserve: c.DiskReserve})
-	c.MemoryLimit, c.CacheRows, c.CacheBlocks, c.DiskReserve = s.MemoryLimit, s.CacheRows, s.CacheBlocks, s.DiskReserve
-	if c.HintsMaxBytes == Auto {
-		c.HintsMaxBytes = s.HintBytes
-	}
+	s := sizing.For(sizing.Machine{Cores: c.Cores, MemoryBytes: m.MemoryBytes},
+		sizing.Settings{MemoryLimit: c.MemoryLimit, CacheRows: c.CacheRows, CacheBlocks: c.CacheBlocks})
+	c.MemoryLimit, c.CacheRows, c.CacheBlocks = s.MemoryLimit, s.CacheRows, s.CacheBlocks
 	return c, nil
 }
 

@@ -10,22 +10,6 @@ import (
 // FeedPrefixList is feed.prefixes as a list.
 func (c Config) FeedPrefixList() []string { return strings.FieldsFunc(c.FeedPrefixes, endsPrefix) }
 
-// FeedLimit returns feed.max-bytes for a disk of some size, which is 0 if it is unknown. The result is 0 if there is no limit.
-func (c Config) FeedLimit(diskBytes int64) int64 {
-	const share, least = 10, 8 * mb
-	if c.FeedMaxBytes != Auto {
-		return c.FeedMaxBytes
-	}
-	space := diskBytes
-	if c.MaxMemory > 0 && (space == 0 || c.MaxMemory < space) {
-		space = c.MaxMemory
-	}
-	if space == 0 {
-		return 0
-	}
-	return max(space/share, least)
-}
-
 func endsPrefix(r rune) bool { return strings.ContainsRune(", \t\r\n", r) }
 
 const expectPrefixes = `key prefixes such as session:,order: or ["session:", "{app}:"]; a prefix cannot contain a space or a comma, or end with *; in YAML, quote each prefix`

@@ -45,14 +45,3 @@ func TestFeedSettingsInAFile(t *testing.T) {
 		}
 	}
 }
-
-func TestFeedLimit(t *testing.T) {
-	for _, c := range []struct{ setting, maxMemory, disk, want int64 }{
-		{Auto, 0, 10 * gb, gb}, {Auto, 1000 * mb, 10 * gb, 100 * mb}, {Auto, 20 * gb, 10 * gb, gb}, {Auto, 10 * gb, 0, gb},
-		{Auto, mb, gb, 8 * mb}, {Auto, 0, 0, 0}, {5 * gb, mb, gb, 5 * gb},
-	} {
-		if got := (Config{FeedMaxBytes: c.setting, MaxMemory: c.maxMemory}).FeedLimit(c.disk); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
-		}
-	}
-}

@@ -21,6 +21,9 @@ func (l Loaded) Print(w io.Writer, o PrintOptions) error {
 	if err != nil {
 		return err
 	}
+	limits := resolved.DiskLimits(o.Machine.DiskBytes)
+	resolved.DiskReserve = limits.Reserve
+	resolved.HintsMaxBytes = limits.Hints
 	group := ""
 	for _, s := range Settings() {
 		if s.Group != group {

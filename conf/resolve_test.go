@@ -95,8 +95,9 @@ func TestAutoIsAShare(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.MemoryLimit != tc.limit || r.CacheRows != tc.cache || r.CacheBlocks != tc.cache || r.DiskReserve != tc.diskReserved {
-			t.Errorf("%+v: limit %d, rows %d, blocks %d, reserve %d", tc.m, r.MemoryLimit, r.CacheRows, r.CacheBlocks, r.DiskReserve)
+		reserve := r.DiskLimits(tc.m.DiskBytes).Reserve
+		if r.MemoryLimit != tc.limit || r.CacheRows != tc.cache || r.CacheBlocks != tc.cache || reserve != tc.diskReserved {
+			t.Errorf("%+v: limit %d, rows %d, blocks %d, reserve %d", tc.m, r.MemoryLimit, r.CacheRows, r.CacheBlocks, reserve)
 		}
 	}
 	c := Default()

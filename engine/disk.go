@@ -30,6 +30,9 @@ func (d Disk) WorkingSpace() int64 {
 	return min(size/layout.DataStripes*8/5, largestCompaction(size))
 }
 
+// Size returns the size of the file system, at most a sync interval ago. It is 0 if the size is unknown, or if the store has no reserve.
+func (d Disk) Size() int64 { return d.gauge.size.Load() }
+
 // SetReserve replaces Options.DiskReserve with a positive value. It takes effect within a sync interval.
 func (d Disk) SetReserve(bytes int64) { d.gauge.reserve.Store(bytes) }
 
@@ -81,6 +84,7 @@ type diskGauge struct {
 	buffered func() int64
 	logBytes int64 // the usual size of a log
 
+	size  atomic.Int64 // of the file system, as last read
 	free  atomic.Int64 // as last read
 	spent atomic.Int64 // written since
 	held  atomic.Int64 // by reservations
@@ -237,6 +241,7 @@ func (d *diskGauge) check() {
 		d.full.Store(false)
 		return
 	}
+	d.size.Store(int64(min(u.TotalBytes, unknownSpace)))
 	free := int64(min(u.AvailBytes, unknownSpace)) - 2*d.buffered()
 	d.free.Store(free)
 	switch {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -22,6 +21,9 @@ import (
 // announceDiskEvery is how often the store's state is passed to gossip. Writes wait for a full replica until their primary has the news.
 const announceDiskEvery = 100 * time.Millisecond
 
+// followDiskEvery is how often the store and the outbox get their limits anew.
+const followDiskEvery = time.Second
+
 // peerDelayLasts is how long one ask.DelayDeletes holds. The peer repeats the question for as long as it needs the delay.
 const peerDelayLasts = 3 * announceDiskEvery
 
@@ -37,31 +39,44 @@ type disks struct {
 	running sync.WaitGroup
 }
 
+// diskLimits returns the limits for the present settings and the present size of the disk. It never waits.
+func (n *Node) diskLimits() conf.DiskLimits {
+	return n.settings.current().DiskLimits(engine.NewDisk(n.store).Size())
+}
+
 // start makes the store follow disk.reserve, and announces a full disk until close. A second call does nothing.
-func (d *disks) start(cfg conf.Config, n *Node) error {
+func (d *disks) start(n *Node) {
 	if d.stop != nil {
-		return nil
-	}
-	auto, err := conf.Default().Resolve(conf.Probe(cfg.Dir))
-	if err != nil {
-		return fmt.Errorf("compute disk.reserve: %w", err)
+		return
 	}
 	d.Disk = engine.NewDisk(n.store)
 	d.self, _, _ = n.store.Identity()
 	d.stop = make(chan struct{})
 	follow := func() {
-		reserve := n.settings.current().DiskReserve
-		if reserve == conf.Auto || reserve == auto.DiskReserve { // the start has replaced "auto" by that value
-			reserve = max(auto.DiskReserve, d.WorkingSpace())
+		reserve := n.diskLimits().Reserve
+		if n.settings.current().DiskReserve == conf.Auto {
+			reserve = max(reserve, d.WorkingSpace())
 		}
 		d.SetReserve(reserve)
 	}
-	d.running.Go(func() { d.repeat(time.Second, follow) })
+	d.running.Go(func() { d.repeat(followDiskEvery, follow) })
 	if n.members != nil {
 		d.gossip = n.members.Gossip()
 		d.running.Go(func() { d.repeat(announceDiskEvery, func() { d.gossip.AnnounceDiskFull(d.Disk.Full()) }) })
 	}
-	return nil
+}
+
+// watchLimits calls apply with Node.diskLimits: now, after each change of the settings, and regularly until close. Calls do not overlap.
+// apply must not wait. REQUIRES: start was called.
+func (d *disks) watchLimits(n *Node, apply func(conf.DiskLimits)) {
+	var mu sync.Mutex
+	update := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		apply(n.diskLimits())
+	}
+	n.settings.watch(func(*conf.Config) { update() })
+	d.running.Go(func() { d.repeat(followDiskEvery, update) })
 }
 
 func (d *disks) repeat(every time.Duration, work func()) {

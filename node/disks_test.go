@@ -3,8 +3,14 @@ package node
 import (
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 )
@@ -26,6 +32,37 @@ func TestWarningsFollowTheData(t *testing.T) {
 		w.close()
 		if strings.Count(log.String(), "ulimit") != step.files || strings.Count(log.String(), "raise cache.blocks") != step.memory {
 			t.Fatalf("after %+v:\n%s", step, &log)
+		}
+	}
+}
+
+func TestLimitsFollowAGrowingDisk(t *testing.T) { synctest.Test(t, testLimitsFollowAGrowingDisk) }
+
+func testLimitsFollowAGrowingDisk(t *testing.T) {
+	files := vfs.NewMem()
+	resize := func(bytes uint64) { files.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: bytes, TotalBytes: bytes}) }
+	resize(1200 * mib)
+	store, err := engine.Open("/data", engine.Options{FS: files})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	cfg := conf.Default()
+	cfg.FeedDB = 15
+	cfg.MaxMemory = 1 << 40
+	n := &Node{store: store, settings: &settings{}}
+	n.settings.inForce.Store(&cfg)
+	n.disks.start(n)
+	defer n.disks.close()
+	var watched atomic.Pointer[conf.DiskLimits]
+	n.disks.watchLimits(n, func(l conf.DiskLimits) { watched.Store(&l) })
+
+	for _, size := range []int64{1200 * mib, 50 << 30} {
+		resize(uint64(size))
+		time.Sleep(3 * followDiskEvery) // in virtual time
+		want := cfg.DiskLimits(size)
+		if got, reserve := *watched.Load(), store.Metrics().DiskReserve; got != want || reserve != want.Reserve {
+			t.Errorf("on a disk of %s: %+v, and a reserve of %d in the store; want %+v", conf.FormatSize(size), got, reserve, want)
 		}
 	}
 }

@@ -123,9 +123,7 @@ func (n *Node) startJoining(ctx context.Context, cfg conf.Config, ln listeners) 
 	if n.members, err = newMembership(cfg, n); err != nil {
 		return err
 	}
-	if err := n.disks.start(cfg, n); err != nil { // the cluster admits no full node
-		return err
-	}
+	n.disks.start(n) // the cluster admits no full node
 	responder := openStartup(ln, "This node is not admitted to the ring yet", codeLoading, n.adminRoutes)
 	err = n.wait(ctx, cfg, ln, n.progressReporter(cfg, responder))
 	if err := errors.Join(err, responder.close()); err != nil {

@@ -305,7 +305,7 @@ func engineOptions(cfg conf.Config, sizes sizing.Sizes, log *slog.Logger, ended 
 		BufferParts:     sizes.BufferParts,
 		Compactions:     sizes.Compactions,
 		CacheBytes:      cacheBytes(cfg),
-		DiskReserve:     cfg.DiskReserve,
+		DiskReserve:     sizes.DiskReserve,
 		MaxOpenFiles:    sizes.OpenTables,
 		AcceptDataLoss:  cfg.AcceptDataLoss,
 		Secret:          InitialSecret(cfg),
@@ -337,9 +337,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	}
 	n.conflicts = conflict.NewMonitor(nil, n.log)
 	rules := n.followKeyspaces()
-	if err := n.disks.start(cfg, n); err != nil {
-		return nil, err
-	}
+	n.disks.start(n)
 	o := cluster.Options{
 		Store: n.store, Logger: n.log, Conflicts: n.conflicts, Disks: &n.disks, AcceptDataLoss: cfg.AcceptDataLoss,
 		ID: id, Inc: inc, Secret: secret,
@@ -356,7 +354,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		MaxDrift:          cfg.ClockMaxDrift,
 		Timeout:           cfg.OperationTimeout,
 		HintWindow:        cfg.HintsWindow,
-		HintBytes:         cfg.HintsMaxBytes,
+		HintBytes:         func() int64 { return n.diskLimits().Hints },
 		RepairInterval:    n.settings.current().RepairInterval,
 		Lifetime:          rules.lifetime,
 		NoCache:           rules.noCache,

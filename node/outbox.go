@@ -33,8 +33,6 @@ type outboxRole struct {
 	gap     *delivery.Gap
 	archive *delivery.Archive
 
-	diskBytes int64 // of the data directory's file system; 0: unknown
-
 	cancel  context.CancelFunc // nil until start
 	running sync.WaitGroup
 }
@@ -54,7 +52,8 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 	if err != nil {
 		return err
 	}
-	r.gap, r.diskBytes = delivery.OpenGap(n.store, n.log), machineOf(cfg).DiskBytes
+	r.gap = delivery.OpenGap(n.store, n.log)
+	n.disks.watchLimits(n, func(l conf.DiskLimits) { box.SetMaxBytes(l.Outbox) })
 	n.settings.watch(func(cfg *conf.Config) {
 		r.archive.Want(cfg.BackupContinuous)
 		var filter *outbox.Filter
@@ -68,19 +67,8 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 		n.events.SetFeed(classes)
 		box.SetFilter(filter)
 		r.gap.Follow(uint8(cfg.FeedDB))
-		box.SetMaxBytes(r.maxBytes(cfg))
 	})
 	return nil
-}
-
-// maxBytes returns the limit of the outbox. A node with maxmemory evicts keys when its disk fills, so the default must not let a backlog of
-// the feed fill a small disk.
-func (r *outboxRole) maxBytes(cfg *conf.Config) int64 {
-	const share = 12
-	if cfg.FeedDB == 0 || cfg.MaxMemory == 0 || r.diskBytes == 0 || cfg.OutboxMaxBytes != conf.Default().OutboxMaxBytes {
-		return cfg.OutboxMaxBytes
-	}
-	return min(cfg.OutboxMaxBytes, r.diskBytes/share)
 }
 
 // site is delivery.ArchiveOptions.Site.
@@ -113,7 +101,7 @@ func (r *outboxRole) start(ctx context.Context, cfg conf.Config, n *Node) {
 			return nil
 		}
 		return &feed.Settings{
-			DB: uint8(now.FeedDB), Streams: now.FeedStreams, KeepMillis: now.FeedKeep.Milliseconds(), MaxBytes: now.FeedLimit(r.diskBytes),
+			DB: uint8(now.FeedDB), Streams: now.FeedStreams, KeepMillis: now.FeedKeep.Milliseconds(), MaxBytes: n.diskLimits().Feed,
 		}
 	})
 	r.running.Go(func() { r.feed.Run(ctx) })
@@ -203,7 +191,7 @@ func (n *Node) sampleOutbox(reader string, on bool, section *outbox.Section, fai
 	s := section.Stats()
 	o := adminapi.Outbox{
 		Reader: reader, State: adminapi.ReaderOff, Records: s.Records, Bytes: s.Bytes, Delivered: s.Delivered,
-		MaxBytes: n.outbox.maxBytes(n.settings.current()), Full: on && n.core.Outbox().Full(section),
+		MaxBytes: n.diskLimits().Outbox, Full: on && n.core.Outbox().Full(section),
 	}
 	if on {
 		o.State = adminapi.ReaderOn

@@ -75,7 +75,7 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 	return restorer.New(restorer.Options{
 		Log: n.log, Self: id, Client: n.advertise, Name: cfg.ClusterName,
 		Standby: n.standby(cfg), Storage: storage, Restoring: restoring,
-		DiskReserve: cfg.DiskReserve,
+		DiskReserve: func() int64 { return n.diskLimits().Reserve },
 		Replicas:    newCharter(cfg).Replicas, PartitionSlots: cfg.PartitionSlots, Peers: cfg.PlacementPeers, Weight: uint32(cfg.Weight),
 		Fit: func(s *engine.Store, was, now *ring.Document) ([]string, error) { return fitSettings(s, was, now) },
 		Serving: func() (*cluster.Node, *member.Membership) {

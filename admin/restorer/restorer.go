@@ -32,8 +32,8 @@ type Options struct {
 	Restoring backup.Restoring
 	// Fit adapts the settings in a merged store to the new ring, and returns warnings. was is nil for a backup without a ring.
 	Fit func(s *engine.Store, was, now *ring.Document) (warnings []string, err error)
-	// DiskReserve is the free space that a merge leaves on the disk.
-	DiskReserve int64
+	// DiskReserve returns the free space that a merge leaves on the disk.
+	DiskReserve func() int64
 	// These settings count only if the node has no ring.
 	Replicas, PartitionSlots, Peers int
 	Weight                          uint32

@@ -39,7 +39,7 @@ type Sizes struct {
 	Files
 	Tier Tier // zero without a tier
 
-	DiskReserve, HintBytes int64
+	DiskReserve int64 // at the start
 }
 
 // Workers says how much work of each kind runs at once.
@@ -72,13 +72,19 @@ func For(m Machine, s Settings) Sizes {
 	s.MemoryLimit = orAuto(s.MemoryLimit, share(m.MemoryBytes/10*8, 64*mb, 64*tb))
 	s.CacheRows = orAuto(s.CacheRows, share(m.MemoryBytes/cacheOfMachine, 64*mb, 64*tb))
 	s.CacheBlocks = orAuto(s.CacheBlocks, share(m.MemoryBytes/cacheOfMachine, 64*mb, 64*tb))
-	s.DiskReserve = orAuto(s.DiskReserve, share(m.DiskBytes/100, 64*mb, gb))
+	s.DiskReserve = orAuto(s.DiskReserve, DiskReserve(m.DiskBytes))
 	tier := tierOf(m, s)
 	return Sizes{
 		Memory: memoryOf(m, s), Workers: workersOf(max(m.Cores, 1)), Files: filesOf(m, s, tier.Files), Tier: tier,
-		DiskReserve: s.DiskReserve, HintBytes: share(m.DiskBytes/10, 64*mb, 64*tb),
+		DiskReserve: s.DiskReserve,
 	}
 }
+
+// DiskReserve returns the automatic reserve of a disk.
+func DiskReserve(diskBytes int64) int64 { return share(diskBytes/100, 64*mb, gb) }
+
+// HintBytes returns the automatic limit of the hints on a disk.
+func HintBytes(diskBytes int64) int64 { return share(diskBytes/10, 64*mb, 64*tb) }
 
 // Defaults returns the sizes for a layer whose options name none. They are those of a small node, except for the work that only needs cores.
 func Defaults(cores int) Sizes {
