@@ -64,7 +64,7 @@ func (w *FileWriter) Stream(k Key, s *LongStream) error {
 	w.buf = appendID(appendID(appendID(appendLength(w.buf, count), s.LastID), first), s.MaxDeletedID)
 	w.buf = appendLength(appendLength(w.buf, s.EntriesAdded), uint64(s.GroupCount))
 	for g := range s.Groups {
-		if w.group(&g); w.spill() != nil {
+		if w.group(&g, s.EntriesAdded); w.spill() != nil {
 			break
 		}
 	}
@@ -108,13 +108,13 @@ func fieldBytes(entries ...Entry) (n int) {
 	return n
 }
 
-func (w *FileWriter) group(g *LongGroup) {
+func (w *FileWriter) group(g *LongGroup, entriesAdded uint64) {
 	owned, all := make([]int, len(g.Consumers)), 0
 	for p := range g.Pending {
 		owned[p.Consumer]++
 		all++
 	}
-	w.buf = appendLength(appendID(AppendText(w.buf, g.Name), g.LastID), uint64(g.EntriesRead))
+	w.buf = appendLength(appendID(AppendText(w.buf, g.Name), g.LastID), uint64(PossibleRead(g.EntriesRead, entriesAdded)))
 	w.buf = appendLength(w.buf, uint64(all))
 	for p := range g.Pending {
 		w.buf = appendRawID(w.buf, p.ID)

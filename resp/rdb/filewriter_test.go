@@ -98,3 +98,19 @@ func TestKeysNarrowTheTarget(t *testing.T) {
 		}
 	}
 }
+
+func TestNoGroupHasReadMoreThanWasAdded(t *testing.T) {
+	for read, want := range map[int64]int64{-1: -1, 0: 0, 5: 5, 6: -1} {
+		dumped := &Value{Type: TypeStream, Stream: &Stream{EntriesAdded: 5, Groups: []Group{{Name: []byte("g"), EntriesRead: read}}}}
+		written := writtenValue(t, func(w *FileWriter, k Key) error {
+			g := LongGroup{Name: []byte("g"), EntriesRead: read, Pending: slices.Values([]Pending{})}
+			return w.Stream(k, &LongStream{EntriesAdded: 5, Entries: slices.Values([]Entry{}), GroupCount: 1, Groups: slices.Values([]LongGroup{g})})
+		})
+		for _, payload := range [][]byte{dumped.AppendPayload(nil), AppendFooter(written, 0, VersionRedis70)} {
+			v, err := Decode(payload, testLimit)
+			if err != nil || v.Stream.Groups[0].EntriesRead != want {
+				t.Errorf("entries-read %d: %s", read, describe(v, err))
+			}
+		}
+	}
+}

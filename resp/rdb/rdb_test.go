@@ -121,6 +121,11 @@ func TestPayloadsOfRealServers(t *testing.T) {
 func checkRoundTrip(t *testing.T, v *Value) {
 	t.Helper()
 	payload := v.AppendPayload(nil)
+	if s := v.Stream; s != nil {
+		for i := range s.Groups {
+			s.Groups[i].EntriesRead = PossibleRead(s.Groups[i].EntriesRead, s.EntriesAdded)
+		}
+	}
 	again, err := Decode(payload, math.MaxInt)
 	if err != nil || describe(again, nil) != describe(v, nil) || !bytes.Equal(again.AppendPayload(nil), payload) {
 		t.Errorf("%.300q came back as %.300q", describe(v, nil), describe(again, err))

@@ -401,7 +401,7 @@ func (s *Stream) append(dst []byte) []byte {
 	dst = appendID(appendID(appendID(dst, s.LastID), first), s.MaxDeletedID)
 	dst = appendLength(appendLength(dst, s.EntriesAdded), uint64(len(s.Groups)))
 	for i := range s.Groups {
-		dst = s.Groups[i].append(dst)
+		dst = s.Groups[i].append(dst, s.EntriesAdded)
 	}
 	return dst
 }
@@ -458,8 +458,17 @@ func sameNames(a, b [][]byte) bool {
 	return same
 }
 
-func (g *Group) append(dst []byte) []byte {
-	dst = appendLength(appendID(AppendText(dst, g.Name), g.LastID), uint64(g.EntriesRead))
+// PossibleRead returns a group's entries-read as it is written: -1, for unknown, if it is above the stream's entries-added.
+// XGROUP takes any number, but newer servers refuse to load a stream with such a number.
+func PossibleRead(entriesRead int64, entriesAdded uint64) int64 {
+	if entriesRead > 0 && uint64(entriesRead) > entriesAdded {
+		return -1
+	}
+	return entriesRead
+}
+
+func (g *Group) append(dst []byte, entriesAdded uint64) []byte {
+	dst = appendLength(appendID(AppendText(dst, g.Name), g.LastID), uint64(PossibleRead(g.EntriesRead, entriesAdded)))
 	dst = appendLength(dst, uint64(len(g.Pending)))
 	owned := make([][]ID, len(g.Consumers))
 	for _, p := range g.Pending {

@@ -38,11 +38,7 @@ func writeStream(w *rdb.FileWriter, k rdb.Key, parts []command.Section) error {
 		},
 		Groups: func(yield func(rdb.LongGroup) bool) {
 			for i := range state.groups {
-				g := state.group(&state.groups[i])
-				if g.EntriesRead > int64(added) { // ENTRIESREAD takes any number, but Redis 8 does not load this one
-					g.EntriesRead = stream.Unknown
-				}
-				if !yield(g) {
+				if !yield(state.group(&state.groups[i])) {
 					return
 				}
 			}
