@@ -1,7 +1,8 @@
 // Package rdb reads and writes RDB files, and values in the format of Redis's DUMP. It is pure.
 //
-// Decode reads every encoding that Redis 5 to 8.10 and Valkey 7 to 9 write for strings, lists, sets, sorted sets, hashes and streams.
+// Decode reads every encoding that Redis 5 to 8.12 and Valkey 7 to 9.2 write for strings, lists, sets, sorted sets, hashes and streams.
 // It also reads JSON documents, and the Bloom filters of Rondo (module.go).
+// The other types of these servers, which include sets whose members have TTLs, can only be skipped (skip.go).
 // A later version is read too, up to the first unknown type or opcode.
 // Value.AppendPayload writes the oldest encoding that can hold the value, so that the most servers accept it.
 //
@@ -22,7 +23,7 @@
 //
 // The constants of the types say what follows each type byte. packed.go has the ziplist, the listpack and the intset, and stream.go the stream.
 //
-// Except for hash templates, modules and the hashes of release candidates, the layouts were taken from payloads of running servers, which testdata keeps.
+// Except for hash templates, modules, the additions of Redis 8.12 and Valkey 9.2, and the hashes of release candidates, the layouts were taken from payloads of running servers, which testdata keeps.
 // The page "RDB dump data format" in the wiki of
 // github.com/leonchen83/redis-replicator describes the format up to version 10.
 package rdb

@@ -22,6 +22,8 @@ import (
 const (
 	firstOpcode = 64 // types are numbered upward from 0, and have not come near this
 
+	opNoEvict     = 241 // Redis 8.12: nothing; the next key is never evicted
+	opCommand     = 242 // Valkey 9.2: a write in RESP, in a snapshot that was sent without a fork
 	opTemplate    = 242 // Redis 8.10: length: the id | n | string: a field's name
 	opKeyMetadata = 243 // Redis 8.6: see skipKeyMetadata
 	opSlotImport  = 243 // Valkey 9: string: the name of a migration | n | first slot | last slot
@@ -151,7 +153,7 @@ func (f *File) header() {
 	case valkey != f.p.version.valkey(), f.p.version > maxVersion:
 		f.p.in.Fail(fmt.Errorf("%w: it begins with %s", ErrVersion, header))
 	case f.p.version.later():
-		f.p.send(Record{Kind: KindNotice, Notice: fmt.Sprintf("The RDB version %d is newer than those of Redis 8.10 and Valkey 9.1. "+
+		f.p.send(Record{Kind: KindNotice, Notice: fmt.Sprintf("The RDB version %d is newer than those of Redis 8.12 and Valkey 9.2. "+
 			"The import stops if it finds an unknown type.", n)})
 	}
 }
@@ -164,6 +166,13 @@ func (f *File) item(op byte) {
 	}
 	if op == opTemplate && p.version >= versionRedis810 && !p.version.valkey() {
 		p.templates.read(p.Reader)
+		return
+	}
+	if op == opCommand && p.version >= versionValkey92 { // without the write, the keys before it would be old
+		p.in.Fail(UnsupportedError("the commands in a snapshot that a replica has received; run BGSAVE on that server, and import the new file"))
+		return
+	}
+	if p.skipAttribute(op) {
 		return
 	}
 	switch op {
@@ -180,8 +189,6 @@ func (f *File) item(op byte) {
 		p.length()
 	case opFrequency:
 		p.Byte()
-	case opKeyMetadata:
-		p.skipKeyMetadata()
 	case opResize:
 		p.skipLengths(2)
 	case opSlotInfo:

@@ -193,10 +193,10 @@ func TestWrittenFiles(t *testing.T) {
 		{"slots on their way", "VALKEY080\xf3\x03job\x01\x00\x40\xff" + key + end, "notice The server was receiving slots"},
 		{"an array", "REDIS0014\x1c\x01k", `offset 12, key "k" in database 0: Rondo does not support an array`},
 		{"an unknown opcode", "REDIS0009" + key + "\x63", `0/k string v; offset 15, after key "k": Rondo does not support the unknown RDB opcode 99`},
-		{"an unknown type", "REDIS0015\x21\x01k", `offset 12, key "k" in database 0: Rondo does not support the unknown RDB type 33`},
+		{"an unknown type", "REDIS0015\x30\x01k", `offset 12, key "k" in database 0: Rondo does not support the unknown RDB type 48`},
 		{"a huge name", "REDIS0009\x00\x80\x7f\x00\x00\x00", "offset 15: the value is over the limit: it claims an element of 2130706432 bytes"},
-		{"a later Redis", "REDIS0016" + key + end, "notice The RDB version 16 is newer than those of Redis 8.10 and Valkey 9.1. The import stops if it finds an unknown type.; 0/k string v"},
-		{"a later Valkey", "VALKEY081" + end, "notice The RDB version 81 is newer"},
+		{"a later Redis", "REDIS0018" + key + end, "notice The RDB version 18 is newer than those of Redis 8.12 and Valkey 9.2. The import stops if it finds an unknown type.; 0/k string v"},
+		{"a later Valkey", "VALKEY082" + end, "notice The RDB version 82 is newer"},
 		{"Valkey's version in Redis's header", "REDIS0080" + end, "offset 9: the file has a version that neither Redis nor Valkey uses"},
 		{"another file", "*2\r\n$6\r\nSELECT", "offset 9: this is not an RDB file"},
 	} {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/datatype/jsonvalue"
-	"github.com/rondokv/rondo/internal/codec"
 )
 
 // The bytes of a module's value:
@@ -39,6 +38,8 @@ const (
 	moduleAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	versionBits    = 10
 	cborVersion    = 4 // of a JSON document
+
+	moduleType = "the module type " // begins an UnsupportedError
 
 	// skippedNote is the AUX field that names a key which the Format has left out.
 	skippedNote = "rondo-skipped"
@@ -91,7 +92,7 @@ func (id moduleID) known() (Type, bool) {
 }
 
 func (id moduleID) unsupported() error {
-	what := "the module type " + id.name
+	what := moduleType + id.name
 	switch id.name {
 	case JSONName:
 		what += fmt.Sprintf(" in version %d of its encoding", id.version)
@@ -104,11 +105,11 @@ func (id moduleID) unsupported() error {
 // PeekModule returns the name of the module type in a payload, or "" for any other payload. known says that Decode reads its encoding.
 // It looks only at the first bytes.
 func PeekModule(payload []byte) (name string, known bool) {
-	if len(payload) == 0 || payload[0] != module {
+	p, kind := peek(payload)
+	if kind != module {
 		return "", false
 	}
-	r := Reader{in: input{Reader: codec.NewReader(payload[1:], ErrMalformed)}}
-	id := r.moduleID()
+	id := p.moduleID()
 	_, known = id.known()
 	return id.name, known
 }
@@ -169,7 +170,7 @@ func (r *Reader) skipModuleData() {
 		case tag != tagText:
 			r.in.Fail(ErrMalformed)
 		case r.inParts():
-			r.pieces(r.parts.text, func([]byte) {})
+			r.skipText()
 		default:
 			r.Text()
 		}

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math"
 	"strconv"
+	"strings"
 )
 
 // The limits of records, in bytes.
@@ -55,12 +56,7 @@ func Parts(payload []byte) iter.Seq2[Record, error] {
 		if err == nil {
 			r.parts = partSizes{PartSize, StringPartSize}
 			p := partReader{Reader: r, yield: func(part Record) bool { return yield(part, nil) }}
-			kind := r.Byte()
-			if kind == opKeyMetadata {
-				p.skipKeyMetadata()
-				kind = r.Byte()
-			}
-			p.value(kind)
+			p.value(p.typeByte())
 			err = r.Err()
 		}
 		if err != nil && !errors.Is(err, errStopped) {
@@ -127,10 +123,38 @@ func (p *partReader) part(v Value) {
 
 // notice adds a sentence to the notice of the value that is being read.
 func (p *partReader) notice(text string) {
+	if strings.Contains(p.record.Notice, text) {
+		return
+	}
 	if p.record.Notice != "" {
 		text = p.record.Notice + " " + text
 	}
 	p.record.Notice = text
+}
+
+// typeByte reads the start of a payload. Each attribute of the key can come once before the type.
+func (p *partReader) typeByte() byte {
+	const attributes = 2
+	op := p.Byte()
+	for i := 0; i < attributes && p.skipAttribute(op); i++ {
+		op = p.Byte()
+	}
+	return op
+}
+
+// skipAttribute reports whether an opcode says something about the next key that Rondo cannot keep, and then leaves it out.
+func (p *partReader) skipAttribute(op byte) bool {
+	switch {
+	case p.version.valkey():
+		return false
+	case op == opKeyMetadata:
+		p.skipKeyMetadata()
+	case op == opNoEvict && p.version > versionRedis810:
+		p.notice("The key's protection from eviction, which BLESS had set, was left out.")
+	default:
+		return false
+	}
+	return true
 }
 
 // skipKeyMetadata reads what modules have attached to the next key: n | (class u32 | module data)...
@@ -139,7 +163,7 @@ func (p *partReader) skipKeyMetadata() {
 		p.in.borrow(4)
 		p.skipModuleData()
 	}
-	p.record.Notice = "The metadata that a module had attached to the key was left out."
+	p.notice("The metadata that a module had attached to the key was left out.")
 }
 
 // pieces reads a string of any length into new memory. It passes each piece of about size bytes to each, except the last, which it returns.

@@ -36,7 +36,9 @@ const (
 	versionRedis74  Version = 12
 	versionRedis88  Version = 14
 	versionRedis810 Version = 15
+	versionRedis812 Version = 17
 	versionValkey9  Version = 80
+	versionValkey92 Version = 81
 
 	// maxVersion leaves Valkey many years. A higher number is taken for garbage.
 	maxVersion Version = 127
@@ -46,7 +48,7 @@ const (
 func (v Version) valkey() bool { return v >= versionValkey9 }
 
 // later reports whether the version is newer than this package. It is still read, because a new layout has always got a new type or opcode.
-func (v Version) later() bool { return v > versionRedis810 && v != versionValkey9 }
+func (v Version) later() bool { return v > versionRedis812 && !v.valkey() || v > versionValkey92 }
 
 const footerLen = 2 + 8
 
@@ -105,6 +107,16 @@ func Open(payload []byte, limit int) (*Reader, error) {
 		return nil, ErrFooter
 	}
 	return &Reader{in: input{Reader: codec.NewReader(payload[:end], ErrMalformed)}, version: v, limit: limit, left: limit}, nil
+}
+
+// peek returns the type byte of a payload, and a reader of what follows it. It reads only the first bytes and the version.
+func peek(payload []byte) (p *partReader, kind byte) {
+	r := &Reader{in: input{Reader: codec.NewReader(payload, ErrMalformed)}, parts: partSizes{PartSize, StringPartSize}}
+	if end := len(payload) - footerLen; end >= 0 {
+		r.version = Version(binary.LittleEndian.Uint16(payload[end:]))
+	}
+	p = &partReader{Reader: r}
+	return p, p.typeByte()
 }
 
 // Len returns the number of unread bytes, which is 0 after an error.

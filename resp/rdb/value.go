@@ -70,11 +70,21 @@ const (
 	expiringListpack = 25 // first expiry i64 | listpack of field, value, expiry or 0
 	stream4          = 26 // Redis 8.6
 	stream5          = 27 // Redis 8.8
-	array            = 28 // Redis 8.8
 	templateListpack = 29 // names | listpack of an unused id and the values. Redis 8.10: see template.go
 	sharedListpack   = 30 // listpack of a template's id and the values. Only in files
 	templateHash     = 31 // names | a string for each name
 	sharedHash       = 32 // length: a template's id | a string for each name. Only in files
+)
+
+// The type bytes that can only be skipped.
+const (
+	array               = 28 // see skipArray. Redis 8.8
+	bitmap              = 33 // length: its bytes | string: a Roaring bitmap. Redis 8.12
+	expiringListpackSet = 34 // first expiry i64 | listpack of member, expiry or 0. Redis 8.12
+	expiringPlainSet    = 35 // first expiry i64 | n | length: 1 + ms after the first expiry, 0 for none | string. Redis 8.12
+	rateLimiter         = 36 // length: a time. Redis 8.12
+	pathHash            = 23 // n | string: a path | (n | string | string). Valkey 9.2
+	valkeySet           = 24 // n | string | expiry i64. Valkey's version 82
 )
 
 // Decode returns the value of a payload, which may point into the payload. limit is the most bytes that the value may have, with
@@ -158,22 +168,28 @@ func (v *valueReader) read(kind byte) bool {
 	case templateListpack, sharedListpack, templateHash, sharedHash:
 		v.Type = TypeHash
 		v.templateHash(kind)
+	case opNoEvict:
+		v.in.Require(v.version > versionRedis810)
+		v.in.Fail(UnsupportedError("a key that is protected from eviction"))
 	case firstModule:
 		v.in.Fail(v.moduleID().unsupported())
 	case module:
 		v.Value = v.moduleValue(v.moduleID())
 		return true
-	case array:
-		v.in.Fail(UnsupportedError("an array"))
 	default:
 		v.refuse(kind)
 	}
 	return v.count > 0
 }
 
-// refuse fails at an unknown type. All types of the older versions are known, so such a payload is malformed, as it is for Redis.
+// refuse fails at a type that is not read. All types of the older versions are known, so a payload with another type is malformed, as it is
+// for Redis.
 func (v *valueReader) refuse(kind byte) {
 	v.in.Require(v.in.file != nil || v.version >= versionRedis88)
+	if t := v.version.foreign(kind); t != nil {
+		v.in.Fail(t.what)
+		return
+	}
 	v.in.Fail(UnsupportedError("the unknown RDB type " + strconv.Itoa(int(kind))))
 }
 

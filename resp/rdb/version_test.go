@@ -30,7 +30,7 @@ func TestPayloadsOfLaterVersions(t *testing.T) {
 		{"a release candidate's negative expiry", "\x16\x01\x81" + strings.Repeat("\xff", 8) + "\x01a\x01x", 12, malformed},
 		{"a later Redis", "\x00\x01a", 16, "string a"},
 		{"a later Valkey", "\x16\x01\x01a\x01b" + strings.Repeat("\xff", 8), 81, "hash a=b"},
-		{"a later type", "\x22\x01a", 16, "rdb: the payload holds the unknown RDB type 34"},
+		{"a later type", "\x30\x01a", 18, "rdb: the payload holds the unknown RDB type 48"},
 		{"Valkey numbers its types itself", "\x1f" + plainNames + "\x011\x03ann", 81, "rdb: the payload holds the unknown RDB type 31"},
 	} {
 		payload := sealed(c.body, c.version)
