@@ -20,8 +20,19 @@ const maxWindowBytes = 128 << 20
 
 var bzip2Start = regexp.MustCompile(`^BZh[1-9]`)
 
+// envelopeLen returns the length of the header that Valkey puts before the frame of a compressed snapshot, or 0. It has "VCS" and a byte
+// each for its version, the codec, flags and the kind of content. The frame and its content identify themselves.
+func envelopeLen(head []byte) int {
+	const length = 7
+	if len(head) > length && string(head[:4]) == "VCS\x01" {
+		return length
+	}
+	return 0
+}
+
 // compressionOf names the compression of a file that begins with head; empty for none.
 func compressionOf(head []byte) string {
+	head = head[envelopeLen(head):]
 	switch start := string(head[:min(len(head), 6)]); {
 	case strings.HasPrefix(start, "\x1f\x8b"):
 		return "gzip"

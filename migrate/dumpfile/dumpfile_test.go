@@ -78,6 +78,9 @@ func TestOpen(t *testing.T) {
 	}{
 		"rdb by any name":     {tree{"x.gz": snapshot}, "x.gz", snapshot, ""},
 		"valkey":              {tree{"x": "VALKEY080"}, "x", "VALKEY080", ""},
+		"valkey with lz4":     {tree{"x": "VCS\x01\x01\x00\x01" + packed(t, ".lz4")}, "x", commands, ""},
+		"valkey with zstd":    {tree{"x": "VCS\x01\x02\x00\x01" + packed(t, ".zst")}, ".", commands, ""},
+		"valkey's envelope":   {tree{"x": "VCS\x01\x09\x00\x01????"}, "x", "", "is not an RDB file"},
 		"cut first command":   {tree{"x": "*3\r"}, "x", "*3\r", ""},
 		"manifest":            {multi, "d/m", preamble + commands, ""},
 		"appendonlydir":       {multi, "d", preamble + commands, "Chose d/m"},

@@ -114,6 +114,7 @@ func newContent(r io.Reader) (*Content, error) {
 		return nil, err
 	}
 	if c.Compression = compressionOf(head); c.Compression != "" {
+		_, _ = c.Discard(envelopeLen(head)) // these bytes are in the buffer
 		d, err := newDecompressor(c.Compression, c.Reader)
 		if err != nil {
 			return nil, err
