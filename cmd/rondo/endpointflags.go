@@ -28,6 +28,8 @@ func (f *endpointFlags) bind(cmd *cobra.Command, prefix, role string) {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.options.Password, prefix+"password", "", "password of the "+role+", if its URL has none (or "+f.variable+")")
+	flags.StringVar(&f.options.PasswordFile, prefix+"password-file", "", "file with the password of the "+role+", which is read for each connection")
+	cmd.MarkFlagsMutuallyExclusive(prefix+"password", prefix+"password-file")
 	flags.StringVar(&f.options.CA, prefix+"cacert", "", "PEM file of the authority that signed the "+role+"'s certificate (default: the system's)")
 	flags.StringVar(&f.options.Cert, prefix+"cert", "", "PEM file of a client certificate for the "+role)
 	flags.StringVar(&f.options.Key, prefix+"key", "", "PEM file of the private key of --"+prefix+"cert")

@@ -32,10 +32,11 @@ const (
 
 // Options add to a URL what it cannot or should not hold.
 type Options struct {
-	Password  string // used if the URL has none
-	CA        string // PEM file of the authorities to trust; empty: those of the system
-	Cert, Key string // PEM files of a client certificate
-	Insecure  bool   // accept any certificate
+	Password     string // used if the URL has none
+	PasswordFile string // has the password in place of Password. It is read for each connection, so a token in it can be renewed
+	CA           string // PEM file of the authorities to trust; empty: those of the system
+	Cert, Key    string // PEM files of a client certificate
+	Insecure     bool   // accept any certificate
 }
 
 // Endpoint is the address of a server, and the way to log in there.
@@ -43,6 +44,8 @@ type Endpoint struct {
 	Addr           string // host:port
 	User, Password string
 	Level          string      // the consistency level of a Rondo's shard; empty: the user's or the server's
+	passwordFile   string      // replaces Password
+	named          string      // the host in the URL
 	tls            *tls.Config // nil: plain TCP
 }
 
@@ -65,12 +68,18 @@ func Parse(text string, o Options) (Endpoint, error) {
 	if u.RawQuery != "" {
 		return Endpoint{}, errors.New("options in the URL are not supported: remove the ? and what follows it, and see --help for TLS")
 	}
-	e := Endpoint{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), User: u.User.Username()}
+	e := Endpoint{Addr: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), User: u.User.Username(), named: u.Hostname()}
 	password, hasColon := u.User.Password()
-	if !hasColon && o.Password == "" { // redis://password@host, as redis-cli reads it
+	if !hasColon && o.Password == "" && o.PasswordFile == "" { // redis://password@host, as redis-cli reads it
 		e.User, password = "", e.User
 	}
 	e.Password = cmp.Or(password, o.Password)
+	if password == "" {
+		e.passwordFile = o.PasswordFile
+	}
+	if e.Password, err = e.password(); err != nil {
+		return Endpoint{}, err
+	}
 	switch u.Scheme {
 	case "redis", "valkey":
 		if o.CA != "" || o.Cert != "" || o.Key != "" || o.Insecure {
@@ -106,6 +115,30 @@ func (o Options) TLSConfig() (*tls.Config, error) {
 	return c, nil
 }
 
+// password returns the password for a new connection.
+func (e Endpoint) password() (string, error) {
+	if e.passwordFile == "" {
+		return e.Password, nil
+	}
+	text, err := os.ReadFile(e.passwordFile)
+	if err != nil {
+		return "", fmt.Errorf("read the password: %w", err)
+	}
+	return strings.TrimRight(string(text), "\r\n"), nil
+}
+
+// Login returns the command that logs in a new connection, or nil without a password.
+func (e Endpoint) Login() ([]string, error) {
+	switch password, err := e.password(); {
+	case password == "":
+		return nil, err
+	case e.User == "":
+		return []string{"AUTH", password}, nil
+	default:
+		return []string{"AUTH", e.User, password}, nil
+	}
+}
+
 // String returns the URL without the credentials.
 func (e Endpoint) String() string {
 	if e.tls != nil {
@@ -134,14 +167,43 @@ func (e Endpoint) Dial(ctx context.Context) (net.Conn, error) {
 	if err != nil || e.tls == nil {
 		return plain, err
 	}
-	config := e.tls.Clone()
-	config.ServerName = cmp.Or(config.ServerName, e.host())
-	conn := tls.Client(plain, config)
+	conn := tls.Client(plain, e.tlsConfig())
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = plain.Close() // the handshake's error says more
 		return nil, err
 	}
 	return conn, nil
+}
+
+// tlsConfig returns the configuration of one connection. Hosted clusters list their nodes by IP addresses that their certificates lack.
+// So such a node may also show a certificate for the host in the URL.
+func (e Endpoint) tlsConfig() *tls.Config {
+	c := e.tls.Clone()
+	c.ServerName = e.host()
+	if c.InsecureSkipVerify || e.host() == e.named || net.ParseIP(e.host()) == nil {
+		return c
+	}
+	c.ServerName = e.named
+	c.InsecureSkipVerify = true // the library accepts only one name, so VerifyConnection does its work for each name
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		if verifyFor(e.named, s.PeerCertificates, c.RootCAs) == nil {
+			return nil
+		}
+		return verifyFor(e.host(), s.PeerCertificates, c.RootCAs)
+	}
+	return c
+}
+
+// verifyFor checks a server's chain as crypto/tls does. REQUIRES: host and chain are not empty.
+func verifyFor(host string, chain []*x509.Certificate, roots *x509.CertPool) error {
+	o := x509.VerifyOptions{DNSName: host, Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, certificate := range chain[1:] {
+		o.Intermediates.AddCert(certificate)
+	}
+	if _, err := chain[0].Verify(o); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+	return nil
 }
 
 // Client returns a new client for one database. The caller closes it.
@@ -155,7 +217,11 @@ var silenceLibrary = sync.OnceFunc(logging.Disable)
 func options(e Endpoint, db int) *redis.Options {
 	silenceLibrary()
 	return &redis.Options{
-		Addr: e.Addr, Username: e.User, Password: e.Password, DB: db,
+		Addr: e.Addr, DB: db,
+		CredentialsProviderContext: func(context.Context) (string, string, error) {
+			password, err := e.password()
+			return e.User, password, err
+		},
 		Dialer:   func(ctx context.Context, _, _ string) (net.Conn, error) { return e.Dial(ctx) },
 		Protocol: 2, MaxRetries: -1, DialerRetries: 1, DialTimeout: 4 * dialTimeout,
 		ReadTimeout: replyTimeout, WriteTimeout: replyTimeout, PoolTimeout: replyTimeout, PoolSize: 16,

@@ -2,12 +2,25 @@ package endpoint
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/rondokv/rondo/test/testsource"
 )
 
 func TestURLsAreReadAsRedisCliReadsThem(t *testing.T) {
@@ -69,5 +82,125 @@ func TestCommandsOfARefusedConnectionHaveAnError(t *testing.T) {
 	incr := pipeline.Do(t.Context(), "INCR", "k")
 	if Exec(t.Context(), pipeline); incr.Err() == nil {
 		t.Fatal("a command that was never sent looks as if it had run")
+	}
+}
+
+func TestEachConnectionReadsThePasswordFile(t *testing.T) {
+	var valid atomic.Value
+	addr := testsource.Start(t, func(args []string) (string, bool) {
+		switch {
+		case args[0] == "HELLO":
+			return testsource.Unknown, false
+		case args[0] == "AUTH" && !slices.Equal(args[1:], []string{"app", valid.Load().(string)}):
+			return "-WRONGPASS expired\r\n", false
+		}
+		return "+OK\r\n", args[0] == "QUIT"
+	})
+	file := filepath.Join(t.TempDir(), "token")
+	renew := func(token string) {
+		valid.Store(token)
+		if err := os.WriteFile(file, []byte(token+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := Parse("redis://app@"+addr, Options{PasswordFile: file}); !errors.Is(err, os.ErrNotExist) {
+		t.Fatalf("without the file: %v", err)
+	}
+	renew("first")
+	e, err := Parse("redis://app@"+addr, Options{Password: "of a variable", PasswordFile: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := e.Client(0)
+	defer c.Close()
+	for _, token := range []string{"second", "third"} {
+		renew(token)
+		if err := Retry(t.Context(), func() error { return c.Do(t.Context(), "QUIT").Err() }); err != nil {
+			t.Errorf("the %s token: %v", token, err)
+		}
+		if login, err := e.Login(); !slices.Equal(login, []string{"AUTH", "app", token}) {
+			t.Errorf("the %s token: %q, %v", token, login, err)
+		}
+	}
+}
+
+// selfSigned returns a certificate for one host.
+func selfSigned(t *testing.T, host string, validFor time.Duration) tls.Certificate {
+	t.Helper()
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{NotAfter: time.Now().Add(validFor), DNSNames: []string{host}}
+	if ip := net.ParseIP(host); ip != nil {
+		template = &x509.Certificate{NotAfter: template.NotAfter, IPAddresses: []net.IP{ip}}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf, err := x509.ParseCertificate(der)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}
+}
+
+// handshake connects to a server on loopback that has a certificate.
+func handshake(t *testing.T, client *tls.Config, certificate tls.Certificate) error {
+	t.Helper()
+	listener, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{certificate}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var server sync.WaitGroup
+	defer server.Wait()
+	defer listener.Close()
+	server.Go(func() {
+		if conn, err := listener.Accept(); err == nil {
+			_, _ = io.Copy(io.Discard, conn) // until the client hangs up
+			_ = conn.Close()
+		}
+	})
+	conn, err := tls.Dial("tcp", listener.Addr().String(), client)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+func TestANodeListedByItsAddressMayHaveTheNameInTheURL(t *testing.T) {
+	const named, address = "cache.example", "192.0.2.1"
+	for _, c := range []struct {
+		node, certified          string
+		untrusted, expired, want bool
+	}{
+		{node: address, certified: named, want: true},
+		{node: address, certified: address, want: true},
+		{node: "shard.example", certified: "shard.example", want: true},
+		{node: "shard.example", certified: named},
+		{node: address, certified: "other.example"},
+		{node: address, certified: "192.0.2.2"},
+		{node: address, certified: named, untrusted: true},
+		{node: address, certified: address, untrusted: true},
+		{node: address, certified: named, expired: true},
+	} {
+		validFor := time.Hour
+		if c.expired {
+			validFor = -time.Hour
+		}
+		certificate := selfSigned(t, c.certified, validFor)
+		e, err := Parse("rediss://"+named, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		e.tls.RootCAs = x509.NewCertPool()
+		if !c.untrusted {
+			e.tls.RootCAs.AddCert(certificate.Leaf)
+		}
+		err = handshake(t, e.At(c.node+":6380").tlsConfig(), certificate)
+		if _, refused := errors.AsType[*tls.CertificateVerificationError](err); (err == nil) != c.want || refused == c.want {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

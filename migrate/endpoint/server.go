@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -161,6 +162,16 @@ func Fields(value string) Info {
 		all[name] = text
 	}
 	return all
+}
+
+// HasMemberTTLs reports whether the members of the server's sets can have TTLs, as they can after Redis 8.10 and Valkey 9.
+func (i Info) HasMemberTTLs() bool {
+	after := func(field string, last ...int) bool {
+		var major, minor int
+		_, _ = fmt.Sscanf(i[field], "%d.%d", &major, &minor) // a missing version is 0.0
+		return slices.Compare([]int{major, minor}[:len(last)], last) > 0
+	}
+	return after("redis_version", 8, 10) || after("valkey_version", 9)
 }
 
 // Int returns a field as a number; 0 if it is missing.
