@@ -20,8 +20,9 @@ import (
 const silence = time.Minute
 
 // valkeyVersion is the newest Valkey whose snapshots are known to be readable. Valkey sends an older format, which has no TTLs of hash
-// fields, to a replica that names no version.
-const valkeyVersion = "9.1.0"
+// fields, to a replica that names no version, and aborts a snapshot with a key that the named version cannot hold. It puts commands into
+// a snapshot only for a replica that offers to take them.
+const valkeyVersion = "9.2.0"
 
 // ErrForbidden means that the source does not let this user replicate.
 var ErrForbidden = errors.New("the source forbids replication")
@@ -62,11 +63,11 @@ func connect(ctx context.Context, source endpoint.Endpoint, from history) (*link
 }
 
 func (l *link) handshake(source endpoint.Endpoint) error {
-	if source.Password != "" {
-		login := []string{"AUTH", source.User, source.Password}
-		if source.User == "" {
-			login = []string{"AUTH", source.Password}
-		}
+	login, err := source.Login()
+	if err != nil {
+		return err
+	}
+	if login != nil {
 		if _, err := l.call(login...); err != nil {
 			return err
 		}

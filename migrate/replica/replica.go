@@ -20,6 +20,9 @@ import (
 
 const segmentBytes = 16 << 20
 
+// mostSnapshots limits the tries of a Download, because the source forks for each.
+const mostSnapshots = 3
+
 // ErrBehind means that the source's backlog has dropped a part of the stream that this replica lacks. Only a new snapshot helps.
 var ErrBehind = errors.New("the source's backlog no longer has the changes that the import lacks")
 
@@ -73,12 +76,18 @@ func (r *Replica) Download(ctx context.Context) error {
 	if err := errors.Join(os.RemoveAll(HistoryPath(r.dir)), os.RemoveAll(r.dir), os.MkdirAll(r.dir, 0o700)); err != nil {
 		return err
 	}
+	snapshots := 0
 	err := endpoint.Retry(ctx, func() (err error) {
 		if r.link, err = connect(ctx, r.source, history{}); err != nil {
 			return err
 		}
 		if err = r.saveSnapshot(ctx); err != nil {
 			r.link.close()
+		}
+		snapshots++
+		if snapshots == mostSnapshots && endpoint.Transient(err) && ctx.Err() == nil {
+			return fmt.Errorf("%d snapshots of the source broke off, the last with %q\n"+ // not wrapped, so that it ends the tries
+				"see the source's log for the cause, or add --scan to copy without a snapshot", snapshots, err.Error())
 		}
 		return err
 	})

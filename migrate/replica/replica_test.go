@@ -8,8 +8,12 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
+
+	"github.com/rondokv/rondo/migrate/endpoint"
+	"github.com/rondokv/rondo/test/testsource"
 )
 
 func TestSnapshotEndsAtItsMarkHoweverItIsCut(t *testing.T) {
@@ -77,4 +81,25 @@ func TestSpoolKeepsTheStreamOverSegmentsAndRestarts(t *testing.T) {
 	s = open(200) // as after a power cut that took applied bytes
 	write(s, "z")
 	expect(s, 200, "z")
+}
+
+func TestBrokenSnapshotsAreNotRequestedForEver(t *testing.T) {
+	for broken, wantDone := range map[int32]bool{mostSnapshots - 1: true, mostSnapshots: false} {
+		var snapshots atomic.Int32
+		addr := testsource.Start(t, func(args []string) (string, bool) {
+			switch {
+			case args[0] != "PSYNC":
+				return "+OK\r\n", false
+			case snapshots.Add(1) <= broken:
+				return "+FULLRESYNC id 0\r\n$5\r\nRE", true
+			}
+			return "+FULLRESYNC id 0\r\n$5\r\nREDIS", false
+		})
+		r := New(t.TempDir(), endpoint.Endpoint{Addr: addr})
+		err := r.Download(t.Context())
+		r.Close()
+		if snapshots.Load() != mostSnapshots || (err == nil) != wantDone || err != nil && !strings.Contains(err.Error(), "--scan") {
+			t.Errorf("%d broken snapshots: %d requests, %v", broken, snapshots.Load(), err)
+		}
+	}
 }
