@@ -60,12 +60,13 @@ var errUnequal = errors.New("the two sides are not equal; stop the writes and ru
 // importer is one run of an import.
 type importer struct {
 	Options
-	target *endpoint.Server
-	state  *state
-	rerun  string // the rerunAdvice of the options as the user gave them
-	mode   targetMode
-	ledger *ledger.Ledger              // only with Merge
-	skip   func(selection.Unsupported) // only with SkipUnsupported
+	target  *endpoint.Server
+	state   *state
+	rerun   string // the rerunAdvice of the options as the user gave them
+	mode    targetMode
+	ledger  *ledger.Ledger                // only with Merge
+	skip    func(selection.Unsupported)   // only with SkipUnsupported
+	skipped func(db int, key string) bool // likewise
 
 	mu     sync.Mutex
 	losses []string // that were shown
@@ -128,6 +129,7 @@ func (im *importer) copyAndList(ctx context.Context, source *endpoint.Server) (*
 		return nil, err
 	}
 	im.skip = list.add
+	im.skipped = list.has
 	report, err := im.copy(ctx, source)
 	return report, errors.Join(err, list.close(im.Notice))
 }

@@ -185,7 +185,7 @@ func (s *snapshotImport) follow(ctx context.Context, from follow.Position) error
 	spool := s.replica.Spool()
 	follower := follow.New(follow.Options{
 		Source: s.source, Target: s.target.Shards()[0], BeforeRedis7: s.beforeRedis7,
-		Stream: spool, HistoryID: s.replica.ID, Status: &s.status, Load: s.loadOptions(), Skip: s.skip,
+		Stream: spool, HistoryID: s.replica.ID, Status: &s.status, Load: s.loadOptions(), Skip: s.skip, Skipped: s.skipped,
 		Clear: func(ctx context.Context, db int) error { return s.clear(ctx, s.source.Slots, db) },
 		Save: func(at follow.Position) error {
 			if err := disk.WriteJSON(s.checkpointPath(), checkpoint{Loaded: true, Position: at}); err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/rondokv/rondo/migrate/selection"
 )
 
-// maxRemembered limits the memory of a skippedList. Further keys are listed each time that the import meets them.
+// maxRemembered limits the memory of a skippedList. Further keys are listed each time that the import meets them. Commands on them
+// are replayed, and only the comparison finds what these have created.
 const maxRemembered = 1 << 22
 
 // skippedList is the file that names each key that an import has skipped, in any of its runs. It is safe for concurrent use.
@@ -21,7 +22,7 @@ type skippedList struct {
 
 	mu     sync.Mutex
 	file   *os.File
-	listed map[uint64]bool // hashes of lines
+	listed map[uint64]bool // hashes of keys
 	lines  int
 	err    error
 }
@@ -33,15 +34,28 @@ func openSkipped(path string) (*skippedList, error) {
 	}
 	s := &skippedList{seed: maphash.MakeSeed(), listed: map[uint64]bool{}}
 	for line := range strings.Lines(string(earlier)) {
-		s.count(line)
+		if key, err := selection.ParseUnsupported(line); err == nil { // a crash may have cut the line
+			s.count(key)
+		}
 	}
 	s.file, err = os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	return s, err
 }
 
-// count reports whether a line is new.
-func (s *skippedList) count(line string) bool {
-	hash := maphash.String(s.seed, line)
+func (s *skippedList) hash(db int, key string) uint64 {
+	return maphash.Comparable(s.seed, selection.Unsupported{DB: db, Key: key})
+}
+
+// has reports whether a key is listed.
+func (s *skippedList) has(db int, key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.listed[s.hash(db, key)]
+}
+
+// count reports whether a key is new.
+func (s *skippedList) count(key selection.Unsupported) bool {
+	hash := s.hash(key.DB, key.Key)
 	if s.listed[hash] {
 		return false
 	}
@@ -55,10 +69,9 @@ func (s *skippedList) count(line string) bool {
 func (s *skippedList) add(key selection.Unsupported) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	line := key.String() + "\n"
-	isNew := s.count(line)
+	isNew := s.count(key)
 	if isNew && s.err == nil {
-		_, s.err = s.file.WriteString(line)
+		_, s.err = s.file.WriteString(key.String() + "\n")
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/redisconf"
+	"github.com/rondokv/rondo/migrate/selection"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/script"
 )
@@ -54,7 +55,7 @@ func judge(masters []*master) Report {
 		r.UptimeSeconds = min(r.UptimeSeconds, m.info.Int("uptime_in_seconds"))
 	}
 	r.judgeDatabases(keys)
-	r.judgeSample(sample)
+	r.judgeSample(sample, selection.Route{Kvrocks: masters[0].info["kvrocks_version"] != ""})
 	r.Keys = max(r.Keys, int64(r.Sampled))
 	r.judgeLibraries(masters)
 	r.judgeDifferences(calls, masters)

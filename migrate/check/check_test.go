@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/test/testsource"
 )
 
 // facts returns a master of Redis 7 that lets the import follow, with more fields of INFO, each as name:value.
@@ -171,5 +172,31 @@ func TestAdviceForClients(t *testing.T) {
 		if got := subjects(found); got != want {
 			t.Errorf("%s: %q, want %q", info, got, want)
 		}
+	}
+}
+
+func TestOnlyBitmapsOfKvrocksAreStrings(t *testing.T) {
+	for version, want := range map[string]string{"redis_version:8.12.0": "Keys of the type bitmap", "kvrocks_version:2.14.0": ""} {
+		m := facts(version)
+		m.sample = []key{{name: "seen", kind: "bitmap"}}
+		if got := subjects(judge([]*master{m}).WillNotWork); got != want {
+			t.Errorf("%s: got %q, want %q", version, got, want)
+		}
+	}
+}
+
+func TestSetsWithMemberTTLsAreFound(t *testing.T) {
+	c := endpoint.Endpoint{Addr: testsource.WithSets(t, "8.12.0")}.Client(0)
+	defer c.Close()
+	m := facts("redis_version:8.12.0")
+	if err := m.describe(t.Context(), c, 0, []string{"plain", "expiring", "forbidden"}); err != nil {
+		t.Fatal(err)
+	}
+	r := judge([]*master{m})
+	if got := subjects(r.WillNotWork); got != "Keys of the type set with member TTLs" || !strings.Contains(r.WillNotWork[0].Text, `1 of the sample's 3 keys, such as "expiring"`) {
+		t.Errorf("will not work: %+v", r.WillNotWork)
+	}
+	if got := subjects(r.NotChecked); !strings.Contains(got, "TTLs of set members") {
+		t.Errorf("not checked: %s", got)
 	}
 }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/selection"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
 const (
@@ -37,6 +39,7 @@ var lengthCommands = map[string]string{"string": "STRLEN", "hash": "HLEN", "list
 type key struct {
 	db         int
 	name, kind string
+	unsure     bool  // a set whose members may have TTLs
 	length     int64 // bytes of a string, or elements; 0 for a small key
 }
 
@@ -111,6 +114,11 @@ func (m *master) describe(ctx context.Context, c *endpoint.Client, db int, names
 				return err
 			}
 		}
+		if k.kind == "set" && m.info.HasMemberTTLs() {
+			if err := k.findMemberTTLs(ctx, c); err != nil {
+				return err
+			}
+		}
 		m.sample = append(m.sample, k)
 	}
 	if code := endpoint.Code(refusal); code == "ASK" || code == "MOVED" { // the slot is moving
@@ -119,14 +127,29 @@ func (m *master) describe(ctx context.Context, c *endpoint.Client, db int, names
 	return refusal
 }
 
+// findMemberTTLs corrects the type of a set. Only DUMP shows it, which must not block the source for a large set.
+func (k *key) findMemberTTLs(ctx context.Context, c *endpoint.Client) error {
+	if k.length >= largeElements {
+		k.unsure = true
+		return nil
+	}
+	payload, err := c.Dump(ctx, k.name).Result()
+	if err != nil && endpoint.Code(err) == "" && !errors.Is(err, redis.Nil) {
+		return err
+	}
+	k.unsure = endpoint.Code(err) != ""
+	k.kind = cmp.Or(rdb.ForeignType([]byte(payload)), k.kind)
+	return nil
+}
+
 // judgeSample reports the types that Rondo lacks, and the largest keys.
-func (r *Report) judgeSample(sample []key) {
+func (r *Report) judgeSample(sample []key, route selection.Route) {
 	r.Sampled = len(sample)
 	foreign := map[string][]key{}
 	var text, collection key
 	for _, k := range sample {
 		switch {
-		case !selection.Route{}.Supports(k.kind):
+		case !route.Supports(k.kind):
 			foreign[k.kind] = append(foreign[k.kind], k)
 		case k.kind == "string" && k.length > text.length:
 			text = k
@@ -136,7 +159,11 @@ func (r *Report) judgeSample(sample []key) {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(foreign)) {
 		add(&r.WillNotWork, Finding{Subject: "Keys of the type " + kind, Page: "docs/commands.md#refused", Text: fmt.Sprintf(
-			"Rondo cannot import this type. It has %s of the sample's %s, such as %s.", humanize.Comma(int64(len(foreign[kind]))), count(int64(len(sample)), "key"), foreign[kind][0])})
+			"Rondo cannot import this type, and --skip-unsupported leaves it out. It has %s of the sample's %s, such as %s.", humanize.Comma(int64(len(foreign[kind]))), count(int64(len(sample)), "key"), foreign[kind][0])})
+	}
+	if i := slices.IndexFunc(sample, func(k key) bool { return k.unsure }); i >= 0 {
+		add(&r.NotChecked, Finding{Subject: "TTLs of set members", Text: fmt.Sprintf(
+			"Rondo cannot import a set whose members have TTLs. Some sets, such as %s, are too large for this check, or the source refuses to dump them.", sample[i])})
 	}
 	long := Finding{Subject: "Long strings", Page: "docs/configuration.md#clients-and-limits", Text: fmt.Sprintf("%s has %s. ", text, count(text.length, "byte"))}
 	if text.length > maxStringBytes {

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -57,8 +58,38 @@ func forEach(keys []string, command func(key string) Command) []Command {
 	return commands
 }
 
-// Types returns the TYPE of each key.
+// Types returns the TYPE of each key, or rdb.ExpiringSetName. Only DUMP shows whether any member has a TTL, so Types dumps the sets of a
+// server that allows such TTLs.
 func (s *Server) Types(ctx context.Context, db int, keys []string) ([]string, error) {
+	kinds, err := s.plainTypes(ctx, db, keys)
+	if err != nil || !s.server.Info.HasMemberTTLs() {
+		return kinds, err
+	}
+	var sets []string
+	var places []int
+	for i, kind := range kinds {
+		if kind == "set" {
+			sets = append(sets, keys[i])
+			places = append(places, i)
+		}
+	}
+	sizes, err := s.Sizes(ctx, db, sets)
+	if err != nil {
+		return nil, err
+	}
+	for from, to := range Batches(sizes) {
+		dumps, err := s.Dump(ctx, db, sets[from:to])
+		if err != nil {
+			return nil, err
+		}
+		for i, k := range dumps {
+			kinds[places[from+i]] = cmp.Or(rdb.ForeignType(k.Payload), "set")
+		}
+	}
+	return kinds, nil
+}
+
+func (s *Server) plainTypes(ctx context.Context, db int, keys []string) ([]string, error) {
 	replies, err := s.Do(ctx, db, forEach(keys, func(key string) Command { return On("TYPE", key) })...)
 	kinds := make([]string, len(replies))
 	for i, reply := range replies {
@@ -97,7 +128,7 @@ func (s *Server) Sizes(ctx context.Context, db int, keys []string) ([]int64, err
 
 func (s *Server) sizesByLength(ctx context.Context, db int, keys []string) ([]int64, error) {
 	const elementBytes = 100
-	kinds, err := s.Types(ctx, db, keys)
+	kinds, err := s.plainTypes(ctx, db, keys)
 	if err != nil {
 		return nil, err
 	}

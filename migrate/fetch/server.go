@@ -252,15 +252,18 @@ func Fields(reply any) map[string]any {
 // RouteBetween finds out which types can go from the source to the target.
 func RouteBetween(ctx context.Context, source, target *endpoint.Server) (selection.Route, error) {
 	to := target.Shards()[0]
+	route := selection.Route{Kvrocks: source.Product == "Kvrocks" || target.Product == "Kvrocks"}
 	if to.IsRondo() {
-		return selection.Route{BothRondo: source.Shards()[0].IsRondo()}, nil
+		route.BothRondo = source.Shards()[0].IsRondo()
+		return route, nil
 	}
 	// Without arguments the command does nothing, and its refusal does not depend on the user's rights.
 	err := endpoint.Retry(ctx, func() error { return to.Client(0).Do(ctx, "JSON.SET").Err() })
 	if err != nil && endpoint.Code(err) == "" {
 		return selection.Route{}, fmt.Errorf("target: %w", err)
 	}
-	return selection.Route{NoJSON: redis.HasErrorPrefix(err, "unknown command")}, nil
+	route.NoJSON = redis.HasErrorPrefix(err, "unknown command")
+	return route, nil
 }
 
 // Spread runs work on four goroutines for every job that produce hands out, so that the waits for servers overlap. It calls collect with

@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/selection"
+	"github.com/rondokv/rondo/resp/rdb"
+	"github.com/rondokv/rondo/test/testsource"
 )
 
 func classified(t *testing.T, line string) *change {
@@ -96,5 +100,43 @@ func TestChangesThatShareKeysKeepTheirOrder(t *testing.T) {
 	moved.keys[0].DB = 2
 	if got := fmt.Sprint(divide(append(run, *moved))); got != "[[0 1 4 5 7 8 9] [] [2 6] [3] [] [] [] []]" {
 		t.Errorf("connections %s", got)
+	}
+}
+
+func TestCommandsOnSkippedKeysAreNotSent(t *testing.T) {
+	target, err := endpoint.Open(t.Context(), endpoint.Endpoint{Addr: testsource.Start(t, func(args []string) (string, bool) {
+		if slices.Contains(args, "skipped") {
+			t.Errorf("the target got %q", args)
+		}
+		if args[0] == "HELLO" {
+			return testsource.Unknown, false
+		}
+		return "+OK\r\n", false
+	})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer target.Close()
+	f := New(Options{
+		Target: target.Shards()[0], Status: &Status{},
+		Skip: func(selection.Unsupported) {}, Skipped: func(db int, key string) bool { return db == 1 && key == "skipped" },
+	}, Position{}, 0)
+	run := []change{*classified(t, "SETBIT skipped 7 1"), *classified(t, "SUNIONSTORE union other skipped"), *classified(t, "SADD other a")}
+	if err := f.replay(t.Context(), run); err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(f.stale.oldest(3)); got != "[{1 skipped} {1 union}]" {
+		t.Errorf("the keys to copy are %s", got)
+	}
+}
+
+func TestCopyOfASetWithMemberTTLsIsUnsupported(t *testing.T) {
+	for value, want := range map[string]bool{"\x02\x01\x01a": false, "\x23": true} {
+		payload := string(rdb.AppendFooter([]byte(value), 0, 17))
+		var k keyCopy
+		err := k.parse([]any{payload, int64(-1), nil, []any{"master", int64(9), nil}, "set"}, false)
+		if err != nil || k.unsupported() != want {
+			t.Errorf("%q has the type %q: %v", value, k.typeName, err)
+		}
 	}
 }

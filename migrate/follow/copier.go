@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/migrate/bulkload"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/selection"
+	"github.com/rondokv/rondo/resp/rdb"
 )
 
 // copiesAtOnce is how many stale keys are fetched in one pipeline, and so held in memory.
@@ -171,6 +172,9 @@ func (k *keyCopy) parse(replies []any, relative bool) error {
 	}
 	if payload, ok := replies[0].(string); ok {
 		k.payload = []byte(payload)
+	}
+	if k.typeName != "" {
+		k.typeName = cmp.Or(rdb.ForeignType(k.payload), k.typeName)
 	}
 	if ms, _ := replies[1].(int64); ms >= 0 {
 		k.expiresAt = ms

@@ -35,6 +35,8 @@ type Options struct {
 	Clear func(ctx context.Context, db int) error
 	// Skip, if set, gets the keys of unsupported types, maybe many times. Otherwise such a key is an error.
 	Skip func(selection.Unsupported)
+	// Skipped reports whether a key was skipped, also in the snapshot or in an earlier run. It must be set if Skip is.
+	Skipped func(db int, key string) bool
 }
 
 // Status is the progress of a Follower. Any goroutine may read it.

@@ -40,6 +40,7 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 			}
 		}
 	}
+	f.withholdSkipped(run)
 	claimed, err := f.claim(ctx, run)
 	if err != nil {
 		return err

@@ -30,6 +30,18 @@ func (c *change) narrow(s selection.Selection) {
 	}
 }
 
+// withholdSkipped withholds each change that names a skipped key. Some unsupported types share their commands with types of Rondo, where
+// a SETBIT or an SADD would create a key with only a part of the value.
+func (f *Follower) withholdSkipped(run []change) {
+	if f.Skip == nil {
+		return
+	}
+	skipped := func(k Key) bool { return f.Skipped(k.DB, k.Name) }
+	for i := range run {
+		run[i].withheld = run[i].withheld || slices.ContainsFunc(run[i].keys, skipped)
+	}
+}
+
 // swapsSelected reports whether a SWAPDB changes a selected database.
 func swapsSelected(args [][]byte, s selection.Selection) bool {
 	return slices.ContainsFunc(args[1:], func(arg []byte) bool {

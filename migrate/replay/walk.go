@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 
 	"github.com/rondokv/rondo/migrate/bulkload"
 	"github.com/rondokv/rondo/migrate/dumpfile"
@@ -52,6 +53,7 @@ type visitor interface {
 // walk reads all files once. It calls progress with the stored bytes that it has read.
 func (r *run) walk(ctx context.Context, v visitor, skip func(selection.Unsupported), progress func(bytes int64)) error {
 	var done int64
+	lookalikes := map[string]bool{}
 	for i, f := range r.input.Files {
 		content, err := f.Content()
 		if err != nil {
@@ -59,6 +61,8 @@ func (r *run) walk(ctx context.Context, v visitor, skip func(selection.Unsupport
 		}
 		w := walker{ctx: ctx, visitor: v, content: content, file: f.Name, progress: func(bytes int64) { progress(done + bytes) }}
 		w.skip, w.skipped = r.Selection.Skipper(skip), map[filterKey]bool{}
+		w.selected = r.Selection.Has
+		w.lookalikes = lookalikes
 		if content.Compression != "" {
 			w.file += " (decompressed)" // offsets count the decompressed bytes
 		}
@@ -106,6 +110,10 @@ type walker struct {
 	reported int64
 	skip     func(db int, key []byte, typeName string) bool
 	skipped  map[filterKey]bool
+	selected func(db int, key string) bool
+	// lookalikes has the names of the skipped keys, of this file and earlier files, whose types share commands with types of Rondo.
+	// It ignores their databases, which SWAPDB changes.
+	lookalikes map[string]bool
 
 	db   int
 	open *transaction // nil outside MULTI
@@ -149,7 +157,7 @@ func (w *walker) tick() error {
 func (w *walker) snapshot() (int64, error) {
 	f := rdb.NewFile(w.content.Reader)
 	defer f.Close()
-	f.SkipUnsupported(w.skip)
+	f.SkipUnsupported(w.skipKey)
 	for {
 		record, err := f.Next()
 		if err == io.EOF { //nolint:errorlint // an error that wraps io.EOF is not the end of the RDB
@@ -165,6 +173,26 @@ func (w *walker) snapshot() (int64, error) {
 			return 0, err
 		}
 	}
+}
+
+// mostLookalikes limits walker.lookalikes. At the limit, any key may be a skipped key.
+const mostLookalikes = 1 << 20
+
+func (w *walker) skipKey(db int, key []byte, typeName string) bool {
+	alike := typeName == rdb.BitmapName || typeName == rdb.ExpiringSetName
+	if alike && w.selected(db, string(key)) && len(w.lookalikes) < mostLookalikes {
+		w.lookalikes[string(key)] = true
+	}
+	return w.skip(db, key, typeName)
+}
+
+// namesLookalike reports whether a command may use a skipped key as if it were empty. A SETBIT would create a part of a bitmap.
+func (w *walker) namesLookalike(c command) bool {
+	if len(w.lookalikes) == 0 {
+		return false
+	}
+	read, written := translate.Keys(c.args)
+	return slices.ContainsFunc(slices.Concat(read, written), func(key string) bool { return w.lookalikes[key] || len(w.lookalikes) == mostLookalikes })
 }
 
 func (w *walker) commands(r *aof.Reader) error {
@@ -231,6 +259,8 @@ func (w *walker) take(c command) error {
 		}
 		w.open = nil
 	case translate.ChangesFilter(c.args) && w.skipsFilter(filterKey{c.db, string(c.args[1])}):
+	case w.namesLookalike(c):
+		return fmt.Errorf("%s: it may need a bitmap or a set that was skipped. Import the running server, or its RDB file", c)
 	case w.open == nil:
 		return w.visitor.command(c)
 	default:
