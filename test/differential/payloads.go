@@ -54,6 +54,7 @@ func samePayload(a, b string, counts bool) bool {
 			continue
 		}
 		for at, g := range v.Stream.Groups {
+			v.Stream.Groups[at].EntriesRead = rdb.PossibleRead(g.EntriesRead, v.Stream.EntriesAdded) // Redis 7 dumps any count
 			if !counts {
 				v.Stream.Groups[at].EntriesRead = 0
 			}
