@@ -8,11 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/machine/sizing"
+	"github.com/rondokv/rondo/test/testdisk"
 )
 
 func TestWarningsFollowTheData(t *testing.T) {
@@ -39,9 +38,7 @@ func TestWarningsFollowTheData(t *testing.T) {
 func TestLimitsFollowAGrowingDisk(t *testing.T) { synctest.Test(t, testLimitsFollowAGrowingDisk) }
 
 func testLimitsFollowAGrowingDisk(t *testing.T) {
-	files := vfs.NewMem()
-	resize := func(bytes uint64) { files.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: bytes, TotalBytes: bytes}) }
-	resize(1200 * mib)
+	files := testdisk.New(1200 * mib)
 	store, err := engine.Open("/data", engine.Options{FS: files})
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +55,7 @@ func testLimitsFollowAGrowingDisk(t *testing.T) {
 	n.disks.watchLimits(n, func(l conf.DiskLimits) { watched.Store(&l) })
 
 	for _, size := range []int64{1200 * mib, 50 << 30} {
-		resize(uint64(size))
+		files.Resize(size)
 		time.Sleep(3 * followDiskEvery) // in virtual time
 		want := cfg.DiskLimits(size)
 		if got, reserve := *watched.Load(), store.Metrics().DiskReserve; got != want || reserve != want.Reserve {
