@@ -137,7 +137,7 @@ func advice(err error) string {
 		if strings.Contains(string(unsupported), rdb.JSONName) {
 			return "\nimport the running server with --scan, which reads such documents as text"
 		}
-		if unsupported == "an array" || strings.HasPrefix(string(unsupported), "the module type") {
+		if unsupported.Skippable() {
 			return adviceToSkip
 		}
 		return "\nRondo cannot store this key: delete or convert it on the source, and import again"

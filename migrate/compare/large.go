@@ -21,7 +21,7 @@ const (
 	pageElements = 1000
 
 	// bitmap is Kvrocks's type for a string that SETBIT has made. It allows GET, but neither STRLEN nor GETRANGE.
-	bitmap = "bitmap"
+	bitmap = rdb.BitmapName
 )
 
 // large compares one key by pages. Its methods describe the first difference, or return "". After an error they read nothing more, and
@@ -70,6 +70,20 @@ func (l *large) both(command fetch.Command) (source, target any) {
 	return l.ask(0, command)[0], l.ask(1, command)[0]
 }
 
+// kind returns the key's type at one side.
+func (l *large) kind(side int) string {
+	s := l.sides[side]
+	if l.err != nil || s.lacksDatabase {
+		return ""
+	}
+	kinds, err := s.Types(l.ctx, s.db, []string{l.key})
+	if err != nil {
+		l.err = s.blame(err)
+		return ""
+	}
+	return kinds[0]
+}
+
 func (l *large) presence() (cause Cause, detail string, done bool) {
 	var k [2]fetch.Key
 	for i, s := range l.sides {
@@ -88,8 +102,7 @@ func (l *large) compare(size int64) (Cause, string) {
 	if done && detail == "" {
 		return 0, ""
 	}
-	x, y := l.both(fetch.On("TYPE", l.key))
-	kind, other := fetch.Text(x), fetch.Text(y)
+	kind, other := l.kind(0), l.kind(1)
 	if done {
 		// A hash whose fields all expire now may be gone at one side only.
 		if l.step = pageElements; cause == Missing && kind == "hash" && l.hash(0) == "" || cause == Extra && other == "hash" && l.hash(1) == "" {
@@ -97,9 +110,9 @@ func (l *large) compare(size int64) (Cause, string) {
 		}
 		return cause, detail
 	}
-	if kind == bitmap && other == "string" { // equal types, as for Redis
+	if l.route.Kvrocks && kind == bitmap && other == "string" { // equal types, as for Redis
 		other = bitmap
-	} else if kind == "string" && other == bitmap {
+	} else if l.route.Kvrocks && kind == "string" && other == bitmap {
 		kind = bitmap
 	}
 	if kind != other {
@@ -110,7 +123,7 @@ func (l *large) compare(size int64) (Cause, string) {
 		return Unreadable, "values of the type " + printable(kind) + " cannot be compared"
 	}
 	if name != "" {
-		x, y = l.both(fetch.On(name, l.key))
+		x, y := l.both(fetch.On(name, l.key))
 		l.lengths = [2]int64{fetch.Int(x), fetch.Int(y)}
 	}
 	l.step = min(max(pageBytes*l.lengths[0]/max(size, 1), 1), pageElements)
@@ -324,7 +337,7 @@ func (l *large) stream() string {
 	counters := aCounts && bCounts
 	x, y = l.both(fetch.Sub("XINFO", "GROUPS", l.key))
 	groups := l.groups(x)
-	found := cmp.Or(diffHeads(a, b, counters), l.rules().groups(groups, l.groups(y), counters))
+	found := cmp.Or(diffHeads(a, b, counters), l.rules().groups(groups, l.groups(y), a.EntriesAdded, counters))
 	if found == "" {
 		found = l.entries()
 	}

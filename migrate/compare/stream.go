@@ -16,7 +16,7 @@ func hasCounters(payload []byte) bool {
 }
 
 func (r rules) streams(a, b *rdb.Stream, counters bool) string {
-	found := cmp.Or(diffEntries(a.Entries, b.Entries), diffHeads(a, b, counters), r.groups(a.Groups, b.Groups, counters))
+	found := cmp.Or(diffEntries(a.Entries, b.Entries), diffHeads(a, b, counters), r.groups(a.Groups, b.Groups, a.EntriesAdded, counters))
 	for i := 0; found == "" && i < len(a.Groups); i++ {
 		x, y := &a.Groups[i], &b.Groups[i]
 		found = inGroup(x.Name, cmp.Or(r.pending(deliveries(x), deliveries(y)), r.consumers(x.Consumers, y.Consumers)))
@@ -56,14 +56,14 @@ func diffHeads(a, b *rdb.Stream, counters bool) string {
 }
 
 // groups compares groups without their consumers and pending entries.
-func (r rules) groups(a, b []rdb.Group, counters bool) string {
+func (r rules) groups(a, b []rdb.Group, added uint64, counters bool) string {
 	for x, y := range zip(a, b, func(x, y rdb.Group) int { return bytes.Compare(x.Name, y.Name) }) {
 		switch {
 		case x == nil || y == nil:
 			return only("group "+short(either(x, y).Name), x != nil)
 		case x.LastID != y.LastID:
 			return inGroup(x.Name, contrast("last-delivered-id", fetch.IDText(x.LastID), fetch.IDText(y.LastID)))
-		case r.strict && counters && x.EntriesRead != y.EntriesRead:
+		case r.strict && counters && rdb.PossibleRead(x.EntriesRead, added) != rdb.PossibleRead(y.EntriesRead, added):
 			return inGroup(x.Name, contrast("entries-read", x.EntriesRead, y.EntriesRead))
 		}
 	}

@@ -127,10 +127,10 @@ func (e Endpoint) password() (string, error) {
 	return strings.TrimRight(string(text), "\r\n"), nil
 }
 
-// Login returns the command that logs in a new connection, or nil without a password.
+// Login returns the command that logs in a new connection, or nil without a user and a password.
 func (e Endpoint) Login() ([]string, error) {
 	switch password, err := e.password(); {
-	case password == "":
+	case err != nil, password == "" && e.User == "":
 		return nil, err
 	case e.User == "":
 		return []string{"AUTH", password}, nil

@@ -78,10 +78,12 @@ type node struct {
 // request asks for the file, and returns the mark that will end it.
 func (n node) request(from endpoint.Endpoint, o Options) (mark []byte, err error) {
 	var commands [][]string
-	if from.User != "" {
-		commands = append(commands, []string{"AUTH", from.User, from.Password})
-	} else if from.Password != "" {
-		commands = append(commands, []string{"AUTH", from.Password})
+	login, err := from.Login()
+	if err != nil {
+		return nil, err
+	}
+	if login != nil {
+		commands = append(commands, login)
 	}
 	options := []string{"REPLCONF", "capa", "eof", "rdb-only", "1", served.OptionTarget, o.Format.Target.String()}
 	if o.Format.DropFieldExpiry {
