@@ -12,11 +12,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
 const (
@@ -36,6 +39,8 @@ type Bucket struct {
 
 	encryption encrypt.ServerSide // may be nil
 	patience   time.Duration      // with one request of a multipart upload
+
+	sorts atomic.Bool // a listing has proved that the server sorts its keys
 }
 
 // Put implements Store.
@@ -153,31 +158,24 @@ func (d download) Read(p []byte) (int, error) {
 	return n, d.from.explain(err)
 }
 
-// List implements Store.
-func (b *Bucket) List(ctx context.Context, dir string) (all []Entry, err error) {
-	err = b.Walk(ctx, dir, "", func(e Entry) bool { all = append(all, e); return true })
-	if err != nil {
-		return nil, err
+// Probe implements Store.
+func (b *Bucket) Probe(ctx context.Context, key string) error {
+	var o minio.GetObjectOptions
+	if err := o.SetRange(0, 0); err != nil {
+		return err
 	}
-	return all, nil
-}
-
-// Walk implements Store.
-func (b *Bucket) Walk(ctx context.Context, dir, after string, fn func(Entry) bool) error {
-	options := minio.ListObjectsOptions{Prefix: b.prefix + dir + "/", Recursive: true}
-	if after != "" {
-		options.StartAfter = b.prefix + after
+	body, _, header, err := b.client.GetObject(ctx, b.name, b.prefix+key, o)
+	if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
+		return nil // the object is empty
+	} else if err != nil {
+		return b.explain(err)
 	}
-	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
-		if o.Err != nil {
-			return b.explain(o.Err)
-		}
-		key, ok := strings.CutPrefix(o.Key, b.prefix)
-		if ok && !strings.HasSuffix(key, "/") && key > after && !fn(Entry{Key: key, Size: o.Size, Modified: o.LastModified}) {
-			return nil
-		}
+	defer body.Close()
+	if header.Get("X-Amz-Restore") != "" {
+		return ErrArchived
 	}
-	return b.explain(ctx.Err()) // the iterator ends silently with its context, and half a listing would mislead a prune
+	_, err = io.Copy(io.Discard, io.LimitReader(body, 2)) // reaching the end keeps the connection open
+	return b.explain(err)
 }
 
 // Remove implements Store.
@@ -189,6 +187,26 @@ func (b *Bucket) Remove(ctx context.Context, key string) error {
 		}
 	}
 	return nil
+}
+
+// RemoveBatch implements Store.
+func (b *Bucket) RemoveBatch(ctx context.Context, keys []string) (left []string) {
+	if s3utils.IsGoogleEndpoint(*b.client.EndpointURL()) {
+		return keys // the client library would send one request after the other
+	}
+	objects := make([]minio.ObjectInfo, len(keys))
+	for i, key := range keys {
+		objects[i].Key = b.prefix + key
+	}
+	results, err := b.client.RemoveObjectsWithIter(ctx, b.name, slices.Values(objects), minio.RemoveObjectsOptions{})
+	if err != nil {
+		return keys
+	}
+	deleted := map[string]bool{}
+	for result := range results {
+		deleted[result.ObjectName] = result.Err == nil
+	}
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return deleted[b.prefix+key] })
 }
 
 // Sweep implements Store.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -149,5 +150,51 @@ func TestRemoveConfirmsThatAKeyIsAbsent(t *testing.T) {
 	check(t, b.Remove(t.Context(), "key"))
 	if requests.Load() != 2 {
 		t.Errorf("%d requests", requests.Load())
+	}
+}
+
+func bucketAt(t *testing.T, serve http.HandlerFunc) *Bucket {
+	server := httptest.NewServer(serve)
+	t.Cleanup(server.Close)
+	return must(Connect(t.Context(), "s3://bucket/p", Options{Endpoint: server.URL, Region: "r", AccessKey: "a", SecretKey: "s"}))
+}
+
+func TestBatchReturnsEveryKeyThatIsNotConfirmed(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		body, left string
+	}{
+		{200, "<DeleteResult><Deleted><Key>p/a</Key></Deleted><Error><Key>p/b</Key><Code>AccessDenied</Code></Error></DeleteResult>", "b c"},
+		{200, "", "a b c"},
+		{501, "<Error><Code>NotImplemented</Code></Error>", "a b c"},
+	} {
+		b := bucketAt(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(c.status)
+			_, _ = io.WriteString(w, c.body)
+		})
+		if left := b.RemoveBatch(t.Context(), []string{"a", "b", "c"}); strings.Join(left, " ") != c.left {
+			t.Errorf("the reply %q leaves %q", c.body, left)
+		}
+	}
+}
+
+func TestProbeFindsArchivedObjects(t *testing.T) {
+	b := bucketAt(t, func(w http.ResponseWriter, r *http.Request) {
+		switch path.Base(r.URL.Path) {
+		case "archived":
+			http.Error(w, "<Error><Code>InvalidObjectState</Code></Error>", http.StatusForbidden)
+			return
+		case "empty":
+			http.Error(w, "<Error><Code>InvalidRange</Code></Error>", http.StatusRequestedRangeNotSatisfiable)
+			return
+		case "thawed":
+			w.Header().Set("X-Amz-Restore", `ongoing-request="false", expiry-date="Fri, 21 Dec 2012 00:00:00 GMT"`)
+		}
+		new(versionOnly).ServeHTTP(w, r)
+	})
+	for key, want := range map[string]error{"plain": nil, "empty": nil, "archived": ErrArchived, "thawed": ErrArchived} {
+		if err := b.Probe(t.Context(), key); !errors.Is(err, want) {
+			t.Errorf("%s: %v", key, err)
+		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/stdx"
@@ -31,7 +32,7 @@ const (
 	// clientAttempts is how often the client library tries a request, within about a second. The library also needs an attempt to learn the
 	// bucket's region. Longer outages are left to Retry.
 	clientAttempts  = 3
-	idleConnections = 5
+	idleConnections = 16
 )
 
 // Connect returns the store of an s3:// location. It sends no request to S3.
@@ -62,11 +63,31 @@ func Connect(ctx context.Context, location string, o Options) (*Bucket, error) {
 	if err != nil {
 		return nil, errors.New("the S3 endpoint has no valid host name: check " + setting)
 	}
+	pinHost(client.Client, name, o.Region)
 	b := &Bucket{client: client, name: name, prefix: prefix, origin: o.origin, encryption: encryption}
 	if !o.FailFast {
 		b.patience = Patience
 	}
 	return b, nil
+}
+
+// ordinaryRegion matches the regions of Amazon whose host is s3.REGION.amazonaws.com, and those of China.
+var ordinaryRegion = regexp.MustCompile(`^[a-z]{2}-[a-z]+-[0-9]+$`)
+
+// pinHost keeps the client library from replacing a host of Amazon. The library would take a dual-stack host from its table of regions,
+// which a private endpoint does not serve, and the host of us-east-1 for a region that is newer than the table.
+func pinHost(client *minio.Client, bucket, region string) {
+	endpoint := *client.EndpointURL()
+	client.SetS3EnableDualstack(strings.Contains(endpoint.Host, "dualstack"))
+	// The library's only way to fix the host is its setting for transfer acceleration, which does nothing else. It ignores that setting
+	// for other providers, and refuses it for a bucket with a dot.
+	switch {
+	case strings.Contains(bucket, "."), s3utils.IsAmazonExpressRegionalEndpoint(endpoint): // a directory bucket has the host of its zone
+	case s3utils.GetRegionFromURL(endpoint) != "":
+		client.SetS3TransferAccelerate(endpoint.Host)
+	case ordinaryRegion.MatchString(region) && !strings.HasPrefix(region, "cn-"):
+		client.SetS3TransferAccelerate("s3." + region + ".amazonaws.com")
+	}
 }
 
 // encryption returns nil if the bucket's default applies.
@@ -149,7 +170,11 @@ func (c watchedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-var goodCode = regexp.MustCompile(`^[A-Za-z.]{1,64}$`)
+var (
+	goodCode = regexp.MustCompile(`^[A-Za-z.]{1,64}$`)
+	// retainedCode matches the codes of buckets that lock objects without versions. Each provider has its own code.
+	retainedCode = regexp.MustCompile(`Retention|Immutable|ObjectLocked|ActiveHold`)
+)
 
 // explain replaces an error of the client by its cause. It drops the original text, which may contain the endpoint, the region or the access key.
 func (b *Bucket) explain(err error) error {
@@ -170,12 +195,14 @@ func (b *Bucket) explain(err error) error {
 		return ErrAbsent
 	case minio.NoSuchBucket:
 		return fmt.Errorf("the bucket %s does not exist: create it first", b.name)
-	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
+	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken", "Unauthorized":
 		return fmt.Errorf("the S3 server rejects the credentials (%s): check the access key and the secret key", code)
 	case "AccessDenied":
-		return errors.New("the S3 server denies access (AccessDenied): check the credentials, and their rights on the bucket")
-	case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
-		return fmt.Errorf("the bucket is in another region (%s): check %s.region", code, b.origin.region)
+		return errors.New("the S3 server denies access (AccessDenied): check the credentials, and their rights on the bucket and on its KMS key, if it has one")
+	case "AuthorizationHeaderMalformed", "PermanentRedirect", "TemporaryRedirect", "InvalidRegion", "IllegalLocationConstraintException":
+		return fmt.Errorf("the bucket is in another region (%s): check %s.region, and any region in %s.endpoint", code, b.origin.region, b.origin.endpoint)
+	case "InvalidObjectState":
+		return fmt.Errorf("%w (%s): restore it with the provider's tools, and remove the lifecycle rule that archives objects", ErrArchived, code)
 	case "RequestTimeTooSkewed":
 		return errors.New("the S3 server's clock differs too much from this machine's (RequestTimeTooSkewed)")
 	}
@@ -186,6 +213,13 @@ func (b *Bucket) explain(err error) error {
 		return TransientError{Cause: fmt.Errorf("the S3 server throttles requests (%s): check its limits, and its other clients", code)}
 	case mayPass(status, code):
 		return TransientError{Cause: fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
+	case retainedCode.MatchString(code):
+		return fmt.Errorf("%w (%s)", ErrRetained, code)
+	case strings.HasPrefix(code, "KMS."):
+		return fmt.Errorf("the S3 server cannot use the KMS key (%s): check that the key exists in the bucket's region, is enabled, "+
+			"and allows kms:GenerateDataKey and kms:Decrypt", code)
+	case reply.XMLName.Local != "":
+		return fmt.Errorf("the S3 server refuses the request (%s): look up that code in the provider's manual", code)
 	}
 	return fmt.Errorf("the S3 server refuses the request (%s): check that %s.endpoint is an S3 server", code, b.origin.endpoint)
 }

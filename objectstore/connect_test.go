@@ -37,6 +37,9 @@ func TestErrorsNameTheCauseAndNoSetting(t *testing.T) {
 		{403, "InvalidAccessKeyId", "rejects the credentials"}, {403, "AccessDenied", "denies access"}, {404, "NoSuchBucket", "bucket bucket does not exist"},
 		{507, "XMinioStorageFull", "storage is full"}, {403, "QuotaExceeded", "storage is full"}, {500, "InternalError", "free disk space"},
 		{400, "AuthorizationHeaderMalformed", "another region"}, {418, "the-region is wrong", "status 418"}, {0, "", "unreachable (connection refused)"},
+		{401, "Unauthorized", "check the access key"}, {400, "IllegalLocationConstraintException", "check backup.region"},
+		{400, "KMS.DisabledException", "kms:Decrypt"}, {403, "InvalidObjectState", ErrArchived.Error()},
+		{403, "RetentionPolicyNotMet", ErrRetained.Error()}, {400, "SomethingNew", "(SomethingNew): look up that code"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			t.Parallel() // some errors are retried
@@ -53,6 +56,31 @@ func TestErrorsNameTheCauseAndNoSetting(t *testing.T) {
 			}
 			server.Close()
 		})
+	}
+}
+
+func TestHostsOfAmazon(t *testing.T) {
+	const private = "bucket.vpce-1a2b.s3.eu-west-1.vpce.amazonaws.com"
+	for _, c := range []struct{ bucket, endpoint, region, want string }{
+		{"name", "", "eu-west-1", "name.s3.eu-west-1.amazonaws.com"},
+		{"name", "", "ap-southeast-6", "name.s3.ap-southeast-6.amazonaws.com"},
+		{"name", "", "xx-future-1", "name.s3.xx-future-1.amazonaws.com"},
+		{"name", "", "cn-north-1", "name.s3.cn-north-1.amazonaws.com.cn"},
+		{"name", "https://s3.eu-west-1.amazonaws.com", "", "name.s3.eu-west-1.amazonaws.com"},
+		{"name", "https://s3.xx-future-1.amazonaws.com", "", "name.s3.xx-future-1.amazonaws.com"},
+		{"name", "https://s3.dualstack.xx-future-1.amazonaws.com", "xx-future-1", "name.s3.dualstack.xx-future-1.amazonaws.com"},
+		{"name", "https://" + private, "eu-west-1", "name." + private},
+		{"name", "https://s3.invalid", "eu-west-1", "s3.invalid"},
+		{"a.dot", "", "ap-southeast-6", "s3.ap-southeast-6.amazonaws.com"},
+		{"a.dot", "https://s3.dualstack.eu-west-1.amazonaws.com", "", "s3.dualstack.eu-west-1.amazonaws.com"},
+	} {
+		b := must(Connect(t.Context(), "s3://"+c.bucket, Options{Endpoint: c.endpoint, Region: c.region, AccessKey: "a", SecretKey: "s"}))
+		must(b.client.GetCreds()) // the library does not wait for credentials with an ended context
+		ended, cancel := context.WithCancel(t.Context())
+		cancel() // signing needs no request, and so none can be sent by mistake
+		if u := must(b.client.PresignedGetObject(ended, b.name, "file", Patience, nil)); u.Host != c.want {
+			t.Errorf("%+v: the host is %s", c, u.Host)
+		}
 	}
 }
 

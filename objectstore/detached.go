@@ -75,6 +75,11 @@ func (b *detachedBody) Read(p []byte) (n int, _ error) {
 
 func (b *detachedBody) Close() error { return stdx.Detach(b.ctx, b.gate, b.body.Close) }
 
+// Probe implements Store.
+func (d Detached) Probe(ctx context.Context, key string) error {
+	return stdx.Detach(ctx, d.Gate, func() error { return d.Store.Probe(ctx, key) })
+}
+
 // List implements Store.
 func (d Detached) List(ctx context.Context, dir string) ([]Entry, error) {
 	return stdx.DetachValue(ctx, d.Gate, func() ([]Entry, error) { return d.Store.List(ctx, dir) })
@@ -101,6 +106,15 @@ func (d Detached) Walk(ctx context.Context, dir, after string, fn func(Entry) bo
 // Remove implements Store.
 func (d Detached) Remove(ctx context.Context, key string) error {
 	return stdx.Detach(ctx, d.Gate, func() error { return d.Store.Remove(ctx, key) })
+}
+
+// RemoveBatch implements Store.
+func (d Detached) RemoveBatch(ctx context.Context, keys []string) (left []string) {
+	left, err := stdx.DetachValue(ctx, d.Gate, func() ([]string, error) { return d.Store.RemoveBatch(ctx, keys), nil })
+	if err != nil {
+		return keys
+	}
+	return left
 }
 
 // Sweep implements Store.

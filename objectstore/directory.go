@@ -135,6 +135,14 @@ func (d Directory) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return f, nil
 }
 
+// Probe implements Store.
+func (d Directory) Probe(ctx context.Context, key string) error {
+	if err := d.ReadAt(ctx, key, make([]byte, 1), 0); !errors.Is(err, ErrShort) {
+		return err
+	}
+	return nil
+}
+
 func (d Directory) open(ctx context.Context, key string) (body *os.File, err error) {
 	err = d.in(ctx, func(root *os.Root) error {
 		info, err := root.Lstat(key)
@@ -239,6 +247,9 @@ func (d Directory) Remove(ctx context.Context, key string) error {
 		return err
 	})
 }
+
+// RemoveBatch implements Store. A file system deletes only single files.
+func (Directory) RemoveBatch(_ context.Context, keys []string) (left []string) { return keys }
 
 // Sweep implements Store. Without Drafts, it also removes the directory in prefix if that is empty.
 func (d Directory) Sweep(ctx context.Context, prefix string, before time.Time) error {

@@ -22,17 +22,26 @@ type Store interface {
 	Put(ctx context.Context, key string, size int64, r io.Reader) error
 	// Get returns ErrAbsent if there is no such key.
 	Get(ctx context.Context, key string) (io.ReadCloser, error)
+	// Probe reads the first byte of an object, if it has one, to show that Get would work. It returns ErrArchived also if the storage
+	// has only a temporary copy of an archived object.
+	Probe(ctx context.Context, key string) error
 	// List returns all keys below dir, at any depth and in any order.
 	List(ctx context.Context, dir string) ([]Entry, error)
-	// Walk calls fn for the keys below dir that sort after a key, in ascending order, until fn returns false. It holds no whole listing of
-	// a bucket. fn may block, and may call the store. REQUIRES: no name of a subdirectory begins another name beside it.
+	// Walk calls fn for the keys below dir that sort after a key, in ascending order, until fn returns false. Its memory is limited,
+	// however many keys a bucket has. fn may block, and may call the store. REQUIRES: no name of a subdirectory begins another name beside it.
 	Walk(ctx context.Context, dir, after string, fn func(Entry) bool) error
 	// Remove succeeds if there is no such key.
 	Remove(ctx context.Context, key string) error
+	// RemoveBatch tries to delete up to BatchKeys keys with one request. It returns the keys whose deletion is not confirmed, which are
+	// all keys if the storage has no such request. Remove deletes these keys, or returns the cause.
+	RemoveBatch(ctx context.Context, keys []string) (left []string)
 	// Sweep deletes the remains of puts that were interrupted before a time, or at a time that the storage does not report.
 	// Their keys begin with prefix. REQUIRES: no such key is being uploaded.
 	Sweep(ctx context.Context, prefix string, before time.Time) error
 }
+
+// BatchKeys is the limit of S3 on the keys that one request deletes.
+const BatchKeys = 1000
 
 // Entry is a line of a listing.
 type Entry struct {
@@ -47,6 +56,12 @@ var ErrAbsent = errors.New("no such file")
 
 // ErrBucketFull reports that the S3 server has no space, or that a quota is used up.
 var ErrBucketFull = errors.New("the S3 storage is full")
+
+// ErrRetained reports that a key exists, and that the bucket refuses to replace or delete it before its retention period ends.
+var ErrRetained = errors.New("the bucket's retention policy protects the object")
+
+// ErrArchived reports that an object exists, but cannot be read until the bucket's owner has restored it.
+var ErrArchived = errors.New("the object is in an archive storage class")
 
 // IsDiskFull reports whether an error of a Directory is a lack of space or quota.
 func IsDiskFull(err error) bool {

@@ -230,6 +230,9 @@ func (r *Runner) uploadFrom(ctx context.Context, dir string, up *upload, paused 
 		return m, err
 	})
 	r.unstage()
+	if up.Unreadable != nil {
+		r.node.Log.Warn("files of earlier backups are unreadable, so this backup does not reuse them: run rondo backup verify", "cause", up.Unreadable)
+	}
 	switch {
 	case errors.Is(err, repository.ErrChanged):
 		return errors.Join(err, backup.ForgetChecksums(dir))

@@ -1,7 +1,6 @@
 package repository
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
@@ -51,8 +50,4 @@ func (r *Repository) requirePlain(ctx context.Context) error {
 
 func (r *Repository) encryptedError() error {
 	return fmt.Errorf("the repository %s is encrypted: set backup.public-keys on all nodes", r.location)
-}
-
-func (r *Repository) writeOnce(ctx context.Context, key string, b []byte) error {
-	return r.failed("write", key, r.store.Put(ctx, key, int64(len(b)), bytes.NewReader(b)))
 }

@@ -20,7 +20,13 @@ import (
 type paged struct {
 	objectstore.Store
 	pages    atomic.Int64
+	removes  atomic.Int64 // of single keys
 	throttle bool
+}
+
+func (p *paged) Remove(ctx context.Context, key string) error {
+	p.removes.Add(1)
+	return p.Store.Remove(ctx, key)
 }
 
 func (p *paged) Walk(ctx context.Context, dir, after string, fn func(objectstore.Entry) bool) (refusal error) {
@@ -68,6 +74,9 @@ func TestLongArchiveIsListedInPages(t *testing.T) {
 		if p := must(r.Prune(ctx, Policy{Keep: 1})); p.Files != old || len(storetest.Keys(r.store, segmentsDir)) != 3 {
 			t.Errorf("the prune has deleted %d files", p.Files)
 		}
+		if store.removes.Load() > 2*old/pageKeys {
+			t.Errorf("the prune has deleted %d keys one by one", store.removes.Load())
+		}
 	})
 }
 
@@ -81,7 +90,7 @@ func (r *Repository) locked(t *testing.T, before func(op, key string)) *Reposito
 		defer mu.Unlock()
 		switch op {
 		case "put":
-			if versions[key]++; versions[key] == maxVersions+3 { // Join and retire each add a version
+			if versions[key]++; versions[key] == maxVersions+2 { // retire adds a version
 				t.Errorf("%s has too many versions", key)
 			}
 		case "remove":
@@ -98,7 +107,7 @@ func TestReportsChangeTheirKeys(t *testing.T) {
 		a.backUp("monday")
 		a.write(strings.Repeat("a", 3*maxVersions))
 		for range 3 * pageKeys { // lives of the node
-			a.writer.writes = maxVersions
+			a.writer.series.writes = maxVersions
 			a.vouch()
 		}
 		a.write("b")
@@ -113,17 +122,17 @@ func TestReportsChangeTheirKeys(t *testing.T) {
 				t.Errorf("%d reports are left; want %d", len(keys), want)
 			}
 		}
-		wantKeys(keptReports)
+		wantKeys(keptKeys)
 		a.writer, _, _ = r.Reporter(ctx, "a", 1)
 		a.write("c")
-		wantKeys(keptReports)
+		wantKeys(keptKeys)
 		wantRestore(t, r, Query{}, "abc.")
 
 		a.report = archive.NewReport("refounded", 1)
 		for range 2*maxVersions + 1 {
 			a.vouch()
 		}
-		wantKeys(2 * keptReports)
+		wantKeys(2 * keptKeys)
 	})
 }
 
@@ -135,7 +144,7 @@ func TestNewerKeyOfAReportCounts(t *testing.T) {
 		check(t, r.writeSealed(ctx, reportPrefix("a", 1)+".json", a.report)) // as release 0.7 does
 		a.write("a")
 		wantRestore(t, r, Query{}, "monday:a.")
-		a.writer = &Reporter{repo: inMemory()} // the node goes back to release 0.7
+		a.writer = &Reporter{series{repo: inMemory(), limit: maxVersions}} // the node goes back to release 0.7
 		a.write("b")
 		check(t, r.writeSealed(ctx, reportPrefix("a", 1)+".json", a.report))
 		wantRestore(t, r, Query{}, "monday:ab.")

@@ -27,9 +27,15 @@ func (h hangingMount) wait() error { <-h; return io.ErrUnexpectedEOF }
 func (h hangingMount) Get(context.Context, string) (io.ReadCloser, error)  { return h, nil }
 func (h hangingMount) Put(context.Context, string, int64, io.Reader) error { return h.wait() }
 func (h hangingMount) Remove(context.Context, string) error                { return h.wait() }
+func (h hangingMount) Probe(context.Context, string) error                 { return h.wait() }
 func (h hangingMount) Sweep(context.Context, string, time.Time) error      { return h.wait() }
 func (h hangingMount) Read([]byte) (int, error)                            { return 0, h.wait() }
 func (h hangingMount) Close() error                                        { return h.wait() }
+
+func (h hangingMount) RemoveBatch(_ context.Context, keys []string) []string {
+	<-h
+	return keys
+}
 
 func (h hangingMount) List(context.Context, string) ([]objectstore.Entry, error) {
 	return nil, h.wait()

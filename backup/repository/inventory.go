@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"github.com/rondokv/rondo/objectstore"
 )
 
 // Inventory is the state of a repository, as far as a schedule needs it.
@@ -17,7 +19,11 @@ func (r *Repository) Inventory(ctx context.Context) (s Inventory, err error) {
 	if s.Backups, err = r.List(ctx); err != nil {
 		return s, err
 	}
-	reports, err := r.list(ctx, reportsDir)
+	nodes, err := r.listReports(ctx, reportsDir)
+	var reports []objectstore.Entry
+	for _, k := range nodes {
+		reports = append(append(reports, k.generations...), k.fixed...)
+	}
 	s.Reported = map[string]time.Time{}
 	for _, b := range s.Backups {
 		prefix := reportsDir + "/" + ringDir(b.Ring) + "/"

@@ -117,11 +117,11 @@ func (st stream) firstNeeded(ctx context.Context, from object.HLC) (first uint64
 	return first, err
 }
 
-// inBatches calls do with a page of the segments that list yields, again and again.
-func inBatches(list func(func(archive.Segment) error) error, do func([]archive.Segment) error) error {
-	var batch []archive.Segment
-	err := list(func(s archive.Segment) error {
-		if batch = append(batch, s); len(batch) < pageKeys {
+// inBatches calls do with a page of the items that list yields, again and again.
+func inBatches[T any](list func(func(T) error) error, do func([]T) error) error {
+	var batch []T
+	err := list(func(item T) error {
+		if batch = append(batch, item); len(batch) < pageKeys {
 			return nil
 		}
 		full := batch

@@ -89,6 +89,15 @@ func (m *memory) Remove(_ context.Context, key string) error {
 	return nil
 }
 
+func (m *memory) Probe(ctx context.Context, key string) error {
+	_, err := m.Get(ctx, key)
+	return err
+}
+
+func (m *memory) RemoveBatch(ctx context.Context, keys []string) (left []string) {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return m.Remove(ctx, key) == nil })
+}
+
 func (m *memory) Sweep(context.Context, string, time.Time) error { return nil }
 
 func TestMemoryStore(t *testing.T) { storetest.Run(t, newMemory()) }
@@ -126,6 +135,16 @@ func (h hooked) Remove(ctx context.Context, key string) error {
 	}
 	return h.Store.Remove(ctx, key)
 }
+
+func (h hooked) Probe(ctx context.Context, key string) error {
+	if err := h.before("get", key); err != nil {
+		return err
+	}
+	return h.Store.Probe(ctx, key)
+}
+
+// RemoveBatch leaves each key to Remove, and so to the hook.
+func (hooked) RemoveBatch(_ context.Context, keys []string) (left []string) { return keys }
 
 func inMemory() *Repository {
 	return &Repository{location: "memory", store: newMemory(), keys: new(keyring)}

@@ -1,13 +1,16 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -45,11 +48,12 @@ type Earliest struct {
 var ErrBusy = errors.New("another prune is running")
 
 // Prune deletes the backups that a policy selects, the unfinished backups that are not running, and the files and segments that no other backup needs.
+// Objects that the bucket retains are left to a later prune. That is an error only for a finished backup, after all other work is done.
 func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
 	var plan prunePlan
 	var err error
 	if p.DryRun {
-		plan, err = r.planPrune(ctx, p, time.Now())
+		plan, err = r.planPrune(ctx, p, time.Now(), nil)
 	} else {
 		plan, err = r.pruneBackups(ctx, p)
 	}
@@ -63,15 +67,16 @@ func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
 		}
 	}
 	if !p.DryRun {
-		err = each(ctx, plan.reports, r.remove)
+		r.removeRetired(ctx, plan.markers)
+		err = r.pruneReports(ctx)
 	}
-	return plan.Pruned, err
+	return plan.Pruned, cmp.Or(err, plan.refusal)
 }
 
-// pruneBackups carries out the phases of a plan, while no other prune and no new upload runs.
+// pruneBackups deletes records, manifests and files, while no other prune and no new upload runs.
 func (r *Repository) pruneBackups(ctx context.Context, p Policy) (plan prunePlan, _ error) {
-	ownKey := prunesDir + "/" + newID()
-	own, err := r.mark(ctx, func(int) string { return ownKey }) // a waiting backup would take a new key for a later prune
+	ownID := newID()
+	own, err := mark(ctx, r.pruneSeries(ownID))
 	if err != nil {
 		return plan, err
 	}
@@ -80,25 +85,25 @@ func (r *Repository) pruneBackups(ctx context.Context, p Policy) (plan prunePlan
 	if err != nil {
 		return plan, err
 	}
-	now, ok := all[ownKey]
+	listed, ok := all[ownID]
 	if !ok {
 		return plan, fmt.Errorf("%s does not list a file that was just written, so a prune is not safe there", r.location)
 	}
+	now := listed.written
 	if lead := p.ChosenAt.Sub(now); lead > maxClockLead {
 		return plan, fmt.Errorf("nothing was deleted, because the cluster's time is %v ahead of the repository's clock", lead.Round(time.Minute))
 	}
-	for key, written := range all {
-		if key != ownKey && now.Sub(written) < lease {
+	for id, other := range all {
+		if id != ownID && !other.retired && now.Sub(other.written) < lease {
 			return plan, fmt.Errorf("%w in %s: try again when it ends, or 2 minutes after it was killed", ErrBusy, r.location)
 		}
 	}
-	if plan, err = r.planPrune(ctx, p, now); err != nil {
+	if plan, err = r.pruneRecords(ctx, p, now, own); err != nil {
 		return plan, err
 	}
-	for _, keys := range plan.phases {
-		if err := each(ctx, keys, func(ctx context.Context, key string) error { return r.removeHeld(ctx, key, own) }); err != nil {
-			return plan, err
-		}
+	plan.markers = all
+	if err := r.pruneFiles(ctx, &plan, own); err != nil {
+		return plan, err
 	}
 	if slices.ContainsFunc(plan.Kept, func(b Backup) bool { return b.Running }) {
 		return plan, nil // its uploads cannot be told from interrupted uploads
@@ -111,35 +116,80 @@ func (r *Repository) pruneBackups(ctx context.Context, p Policy) (plan prunePlan
 	return plan, nil
 }
 
-// removeHeld deletes a key, unless a backup may have stopped waiting for this prune.
-func (r *Repository) removeHeld(ctx context.Context, key string, own *marker) error {
-	until := own.held()
-	if !time.Now().Before(until) {
-		return fmt.Errorf("the prune could not write to %s for a minute, and has stopped: run it again", r.location)
+// pruneRecords deletes the records of the backups that a policy selects, and returns the plan for all other keys. A backup whose record
+// the bucket retains must keep its files and segments, so the rest is then planned again.
+func (r *Repository) pruneRecords(ctx context.Context, p Policy, now time.Time, own *marker) (prunePlan, error) {
+	plan, err := r.planPrune(ctx, p, now, nil)
+	selected, spared := plan.Deleted, map[string]error{}
+	for err == nil {
+		var retained map[string]error
+		if retained, err = r.removeRecords(ctx, plan.Deleted, own); err != nil || len(retained) == 0 {
+			break
+		}
+		maps.Copy(spared, retained)
+		plan, err = r.planPrune(ctx, Policy{}, now, spared) // the other selected backups are unfinished now
 	}
-	ctx, cancel := context.WithDeadline(ctx, until)
-	defer cancel()
-	return r.remove(ctx, key)
+	plan.Deleted = nil
+	for _, b := range selected {
+		if refusal := spared[b.Ref()]; refusal == nil {
+			plan.Deleted = append(plan.Deleted, b)
+		} else if b.Finished && plan.refusal == nil {
+			plan.refusal = fmt.Errorf("the backup %s cannot be deleted yet: %w. Keep backups for longer than the bucket retains them", b.Name, refusal)
+		}
+	}
+	return plan, err
+}
+
+// removeRecords returns the bucket's refusal for each backup that it retains, by Backup.Ref.
+func (r *Repository) removeRecords(ctx context.Context, all []Backup, own *marker) (retained map[string]error, _ error) {
+	var mu sync.Mutex
+	retained = map[string]error{}
+	err := each(ctx, all, func(ctx context.Context, b Backup) error {
+		err := own.whileHeld(ctx, func(ctx context.Context) error {
+			return r.removeInOrder(ctx, []string{b.key(finishedName), b.key(begunName)})
+		})
+		if !errors.Is(err, objectstore.ErrRetained) {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		retained[b.Ref()] = err
+		return nil
+	})
+	return retained, err
+}
+
+// pruneFiles deletes the manifests, then the files, and then the marks of the deleted files.
+func (r *Repository) pruneFiles(ctx context.Context, plan *prunePlan, own *marker) error {
+	if _, err := r.removeAll(ctx, plan.manifests, own); err != nil {
+		return err
+	}
+	retained, err := r.removeAll(ctx, slices.Collect(maps.Keys(plan.files)), own)
+	if err != nil {
+		return err
+	}
+	for key := range retained {
+		plan.Files, plan.Bytes = plan.Files-1, plan.Bytes-plan.files[key]
+	}
+	marks := slices.DeleteFunc(plan.marks, func(key string) bool { return retained[fileKey(path.Base(key))] })
+	_, err = r.removeAll(ctx, marks, own)
+	return err
 }
 
 // prunePlan is the work of a prune.
 type prunePlan struct {
 	Pruned
-	phases [5][]string // keys; a phase begins when the phase before is complete
+	manifests []string         // all keys of Deleted, except the records
+	files     map[string]int64 // sizes, by key
+	marks     []string         // keys
+	segments  []unusedSegments
+	markers   map[string]pruneMarker // of all prunes
 
-	segments []unusedSegments
-	reports  []string // keys
+	refusal error // the bucket retains a finished backup that the policy has selected
 }
 
-const (
-	phaseFinished = iota
-	phaseBegun
-	phaseManifests
-	phaseFiles
-	phaseMarks
-)
-
-func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (plan prunePlan, err error) {
+// planPrune keeps the backups whose refs are in spared, whatever the policy says.
+func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spared map[string]error) (plan prunePlan, err error) {
 	all, err := r.scan(ctx, now)
 	if err != nil {
 		return plan, err
@@ -173,7 +223,7 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 			return plan, fmt.Errorf("nothing was deleted, because %s lists %s but does not return it: run the prune again. Name %s to delete that backup",
 				r.location, key, s.Ref())
 		}
-		if doomed[s] && !reaching[s.Ref()] || named[s] {
+		if doomed[s] && !reaching[s.Ref()] && spared[s.Ref()] == nil || named[s] {
 			plan.addBackup(s)
 			continue
 		}
@@ -192,9 +242,6 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time) (pl
 		if err := r.addUsedMarks(ctx, &plan, a.Ring, marked, used); err != nil {
 			return plan, err
 		}
-	}
-	if err := r.addOldReports(ctx, &plan); err != nil {
-		return plan, err
 	}
 	return plan, r.addUnused(ctx, &plan, used, marked)
 }
@@ -250,11 +297,9 @@ func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
 
 func (plan *prunePlan) addBackup(s *stored) {
 	plan.Deleted = append(plan.Deleted, s.Backup)
-	plan.phases[phaseFinished] = append(plan.phases[phaseFinished], s.key(finishedName))
-	plan.phases[phaseBegun] = append(plan.phases[phaseBegun], s.key(begunName))
 	for _, e := range s.entries {
 		if name := path.Base(e.Key); name != finishedName && name != begunName {
-			plan.phases[phaseManifests] = append(plan.phases[phaseManifests], e.Key)
+			plan.manifests = append(plan.manifests, e.Key)
 		}
 	}
 }
@@ -303,15 +348,16 @@ func (r *Repository) addUnused(ctx context.Context, plan *prunePlan, used, marke
 	if err != nil {
 		return err
 	}
+	plan.files = map[string]int64{}
 	for sum, size := range sizes {
 		if !used[sum] {
-			plan.phases[phaseFiles] = append(plan.phases[phaseFiles], fileKey(sum))
+			plan.files[fileKey(sum)] = size
 			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+size
 		}
 	}
 	for sum := range marked {
 		if !used[sum] {
-			plan.phases[phaseMarks] = append(plan.phases[phaseMarks], damagedDir+"/"+sum)
+			plan.marks = append(plan.marks, damagedDir+"/"+sum)
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func (r *Repository) archives(ctx context.Context, backups []Backup) ([]*Archive
 }
 
 func (r *Repository) archivesIn(ctx context.Context, dir string, backups []Backup) (all []*Archive, damages []Damage, _ error) {
-	nodes, err := r.listReports(ctx, dir, false)
+	nodes, err := r.listReports(ctx, dir)
 	if err != nil {
 		return nil, nil, err
 	}

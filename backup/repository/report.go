@@ -16,14 +16,8 @@ import (
 	"github.com/rondokv/rondo/objectstore"
 )
 
-const (
-	// maxVersions is how often one key is written. A bucket with versioning keeps every write, and S3 servers limit the versions of a key.
-	maxVersions = 100
-	// keptReports is how many keys of a node's report stay. A reader may have listed the older key just before the newer key appeared.
-	keptReports = 2
-	// firstGeneration names a node's first key. Generations count down, so a listing shows the newest key first.
-	firstGeneration = 999_999_999_999
-)
+// firstGeneration names a node's first key. Generations count down, so a listing shows the newest key first.
+const firstGeneration = 999_999_999_999
 
 // goodReportKey has the groups node and generation. The key of release 0.7 has no generation.
 var goodReportKey = regexp.MustCompile(`^(` + reportsDir + `/[0-9a-f]{16}/[0-9a-f]{16})(?:-([0-9]{12}))?\.json$`)
@@ -39,8 +33,8 @@ type reportKeys struct {
 	fixed       []objectstore.Entry // the key of release 0.7, if it is there
 }
 
-// listReports lists a directory of reports twice. If a bucket refuses deletes, it skips the superseded keys unless all is set.
-func (r *Repository) listReports(ctx context.Context, dir string, all bool) (nodes []*reportKeys, err error) {
+// listReports lists a directory of reports twice. If a bucket refuses deletes, it skips the superseded keys.
+func (r *Repository) listReports(ctx context.Context, dir string) (nodes []*reportKeys, err error) {
 	const skipAt = 1000 // skipping costs a request, as does a page
 	var entries []objectstore.Entry
 	for range 2 {
@@ -53,7 +47,7 @@ func (r *Repository) listReports(ctx context.Context, dir string, all bool) (nod
 			if m[1] != prefix {
 				prefix, seen = m[1], 0
 			}
-			if seen++; all || seen <= 2*keptReports || m[2] == "" {
+			if seen++; seen <= 2*keptKeys || m[2] == "" {
 				entries = append(entries, e)
 			} else if seen == skipAt {
 				return prefix + "-~", nil
@@ -112,64 +106,62 @@ func (r *Repository) readReport(ctx context.Context, key string) (*archive.Repor
 	return report, nil
 }
 
-// addOldReports adds the superseded keys that their nodes have failed to delete.
-func (r *Repository) addOldReports(ctx context.Context, plan *prunePlan) error {
-	nodes, err := r.listReports(ctx, reportsDir, true)
-	for _, k := range nodes {
-		for _, e := range k.generations[min(keptReports, len(k.generations)):] {
-			plan.reports = append(plan.reports, e.Key)
-		}
+// pruneReports deletes the superseded keys that their nodes have failed to delete, page by page. A bucket with retention has a key
+// for every report.
+func (r *Repository) pruneReports(ctx context.Context) error {
+	list := func(fn func(objectstore.Entry) error) error {
+		prefix, seen := "", 0
+		return r.walk(ctx, reportsDir, "", func(e objectstore.Entry) (next string, _ error) {
+			m := goodReportKey.FindStringSubmatch(e.Key)
+			if m == nil || m[2] == "" {
+				return "", nil
+			}
+			if m[1] != prefix {
+				prefix, seen = m[1], 0
+			}
+			if seen++; seen <= keptKeys {
+				return "", nil
+			}
+			return "", fn(e)
+		})
 	}
-	return err
+	return inBatches(list, func(batch []objectstore.Entry) error {
+		_, err := r.removeOld(ctx, batch)
+		return err
+	})
 }
 
 // Reporter uploads the reports of one node. It is not safe for concurrent use.
-type Reporter struct {
-	repo       *Repository
-	generation uint64   // of the key that Put writes
-	writes     int      // of that key, including the failed writes, which may have left a version
-	keys       []string // that exist, oldest first
-}
+type Reporter struct{ series series }
 
 // Reporter continues the keys of a node. It also returns the stored report; nil if there is none, or if it is damaged.
 func (r *Repository) Reporter(ctx context.Context, ring string, node object.NodeID) (*Reporter, *archive.Report, error) {
-	nodes, err := r.listReports(ctx, reportsDir+"/"+ringDir(ring), false)
-	w := &Reporter{repo: r, generation: firstGeneration}
+	nodes, err := r.listReports(ctx, reportsDir+"/"+ringDir(ring))
+	s := series{repo: r, limit: maxVersions}
 	i := slices.IndexFunc(nodes, func(k *reportKeys) bool { return k.prefix == reportPrefix(ring, node) })
 	if i < 0 {
-		return w, nil, err
+		return &Reporter{s}, nil, err
 	}
 	for _, e := range slices.Backward(nodes[i].generations) {
 		generation, _ := strconv.ParseUint(goodReportKey.FindStringSubmatch(e.Key)[2], 10, 64) // it has only digits
-		w.generation, w.keys = generation-1, append(w.keys, e.Key)
+		s.number, s.keys = firstGeneration-generation+1, append(s.keys, e.Key)
 	}
 	stored, _, err := r.newestReport(ctx, nodes[i])
 	if errors.Is(err, ErrDamaged) || errors.Is(err, objectstore.ErrAbsent) {
 		err = nil
 	}
-	return w, stored, err
+	return &Reporter{s}, stored, err
 }
 
-// Put replaces the report. It tries only once.
+// Put replaces the report. It does not retry after a failure.
 func (w *Reporter) Put(ctx context.Context, report *archive.Report) error {
 	text, err := seal(report)
 	if err != nil {
 		return err
 	}
-	if w.writes++; w.writes > maxVersions {
-		w.generation, w.writes = w.generation-1, 1
-	}
 	prefix := reportPrefix(report.Ring, report.Node)
-	key := fmt.Sprintf("%s-%012d.json", prefix, w.generation)
-	if err := w.repo.writeOnce(ctx, key, text); err != nil {
-		return err
-	}
+	w.series.name = func(number uint64) string { return fmt.Sprintf("%s-%012d.json", prefix, firstGeneration-number) }
 	// If the node is now of a new cluster, its last report for the former cluster must stay.
-	if w.keys = slices.DeleteFunc(w.keys, func(k string) bool { return !strings.HasPrefix(k, prefix) }); !slices.Contains(w.keys, key) {
-		w.keys = append(w.keys, key)
-	}
-	for ; len(w.keys) > keptReports; w.keys = w.keys[1:] {
-		_ = w.repo.store.Remove(ctx, w.keys[0]) // or a prune does
-	}
-	return nil
+	w.series.keys = slices.DeleteFunc(w.series.keys, func(k string) bool { return !strings.HasPrefix(k, prefix) })
+	return w.series.put(ctx, text)
 }

@@ -168,20 +168,22 @@ func (r *Repository) addUsedMarks(ctx context.Context, plan *prunePlan, ring str
 
 // pruneSegments counts and deletes unused segments, page by page.
 func (r *Repository) pruneSegments(ctx context.Context, plan *prunePlan, u unusedSegments, dryRun bool) error {
-	list := func(fn func(archive.Segment) error) error {
+	list := func(fn func(objectstore.Entry) error) error {
 		return u.listOnce(ctx, 1, func(s archive.Segment) error {
 			if s.Number >= u.firstKept || !u.storedBefore.IsZero() && s.StoredMillis >= u.storedBefore.UnixMilli() {
 				return errEnough
 			}
-			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+s.Bytes
-			return fn(s)
+			return fn(objectstore.Entry{Key: segmentKey(u.ring, s), Size: s.Bytes, Modified: time.UnixMilli(s.StoredMillis)})
 		})
 	}
-	return inBatches(list, func(batch []archive.Segment) error {
-		if dryRun {
-			return nil
+	return inBatches(list, func(batch []objectstore.Entry) (err error) {
+		if !dryRun {
+			batch, err = r.removeOld(ctx, batch)
 		}
-		return each(ctx, batch, func(ctx context.Context, s archive.Segment) error { return r.remove(ctx, segmentKey(u.ring, s)) })
+		for _, e := range batch {
+			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+e.Size
+		}
+		return err
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -18,14 +19,21 @@ import (
 const (
 	// workers is how many files are transferred at once.
 	workers = 4
+	// probeWorkers is how many files are probed at once. A probe moves one byte, so only its latency counts.
+	probeWorkers = 16
 	// maxRecordBytes limits a record or a manifest. It suffices for 400,000 files.
 	maxRecordBytes = 64 << 20
 )
 
 // each calls do for all items, a few at once, until a call fails.
 func each[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
+	return eachOn(ctx, workers, items, do)
+}
+
+// eachOn is each with another number of workers.
+func eachOn[T any](ctx context.Context, limit int, items []T, do func(context.Context, T) error) error {
 	g, running := errgroup.WithContext(ctx)
-	g.SetLimit(workers)
+	g.SetLimit(limit)
 	for _, item := range items {
 		if running.Err() != nil {
 			break
@@ -66,8 +74,29 @@ func (r *Repository) read(ctx context.Context, key string) (b []byte, err error)
 	return b, r.failed("read", key, err)
 }
 
+func (r *Repository) probe(ctx context.Context, key string) error {
+	return r.failed("read", key, objectstore.Retry(ctx, func() error { return r.store.Probe(ctx, key) }))
+}
+
 func (r *Repository) write(ctx context.Context, key string, b []byte) error {
-	return r.failed("write", key, objectstore.Retry(ctx, func() error { return r.store.Put(ctx, key, int64(len(b)), bytes.NewReader(b)) }))
+	return objectstore.Retry(ctx, func() error { return r.writeOnce(ctx, key, b) })
+}
+
+// writeOnce does not retry after a failure. It succeeds if the bucket retains the same bytes, from another node or from an attempt
+// whose reply was lost.
+func (r *Repository) writeOnce(ctx context.Context, key string, b []byte) error {
+	err := r.replace(ctx, key, b)
+	if errors.Is(err, objectstore.ErrRetained) {
+		stored, readErr := readUpTo(ctx, r.store, key, int64(len(b))+1)
+		if readErr != nil || bytes.Equal(stored, b) {
+			err = readErr
+		}
+	}
+	return r.failed("write", key, err)
+}
+
+func (r *Repository) replace(ctx context.Context, key string, b []byte) error {
+	return r.store.Put(ctx, key, int64(len(b)), bytes.NewReader(b))
 }
 
 // list omits a key only if two listings omit it.
@@ -122,6 +151,57 @@ func (r *Repository) walk(ctx context.Context, dir, after string, fn func(object
 
 func (r *Repository) remove(ctx context.Context, key string) error {
 	return r.failed("delete", key, objectstore.Retry(ctx, func() error { return r.store.Remove(ctx, key) }))
+}
+
+// removeAll deletes keys in batches. It returns the keys that the bucket retains. own, unless nil, must be held for each request.
+func (r *Repository) removeAll(ctx context.Context, keys []string, own *marker) (retained map[string]bool, _ error) {
+	var mu sync.Mutex
+	retained = map[string]bool{}
+	for batch := range slices.Chunk(keys, objectstore.BatchKeys) {
+		err := own.whileHeld(ctx, func(ctx context.Context) error {
+			batch = r.store.RemoveBatch(ctx, batch)
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		err = each(ctx, batch, func(ctx context.Context, key string) error {
+			err := own.whileHeld(ctx, func(ctx context.Context) error { return r.remove(ctx, key) })
+			if !errors.Is(err, objectstore.ErrRetained) {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			retained[key] = true
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return retained, nil
+}
+
+// removeOld deletes the objects that the bucket does not retain, and returns them. It begins with the oldest object: if the bucket
+// retains that object, the other requests would be in vain.
+func (r *Repository) removeOld(ctx context.Context, entries []objectstore.Entry) (deleted []objectstore.Entry, _ error) {
+	if len(entries) == 0 {
+		return nil, nil
+	}
+	oldest := slices.MinFunc(entries, func(a, b objectstore.Entry) int { return a.Modified.Compare(b.Modified) })
+	if err := r.remove(ctx, oldest.Key); errors.Is(err, objectstore.ErrRetained) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	var keys []string
+	for _, e := range entries {
+		if e.Key != oldest.Key {
+			keys = append(keys, e.Key)
+		}
+	}
+	retained, err := r.removeAll(ctx, keys, nil)
+	return slices.DeleteFunc(entries, func(e objectstore.Entry) bool { return retained[e.Key] }), err
 }
 
 // failed adds the operation to an error that is not nil.

@@ -84,10 +84,14 @@ type Upload struct {
 	Progress func(stored, uploaded int64)
 	// Checkpoint is set while the local backup is taken. Without it, no archive continues the backup.
 	Checkpoint Checkpoint
+	// Unreadable is set by Run. It says why a stored file could not be reused, although it has the right size. nil: there was no such file.
+	Unreadable error
 
 	repo     *Repository
 	node     object.NodeID
 	keys     *encryption.PublicKeys // nil: the backup is not encrypted
+	running  *series
+	readable map[string]bool // the stored names of the files that this backup has probed or uploaded
 	uploaded int64
 	limiter  backup.Limiter
 }
@@ -117,7 +121,9 @@ func (r *Repository) Join(ctx context.Context, ref string, node object.NodeID) (
 		return nil, err
 	}
 	u := &Upload{Backup: b, Source: new(backup.Source), repo: r, node: node, keys: keys, Rate: func() int64 { return 0 }, Progress: func(int64, int64) {}}
-	return u, r.write(ctx, b.nodeKey(node, runningSuffix), []byte("joined\n"))
+	u.readable = map[string]bool{}
+	u.running = &series{repo: r, limit: maxVersions, name: func(number uint64) string { return b.nodeKey(node, keyNumber(number)+runningSuffix) }}
+	return u, objectstore.Retry(ctx, func() error { return u.running.put(ctx, []byte("joined\n")) })
 }
 
 // ErrChanged is what errors.Is finds if a local file does not match its checksum in the manifest.
@@ -130,7 +136,7 @@ func (u *Upload) Run(ctx context.Context, dir string, take func() (*backup.Manif
 	var running *marker
 	var marking sync.WaitGroup
 	var markErr error
-	marking.Go(func() { running, markErr = u.repo.mark(ctx, u.runningKey) })
+	marking.Go(func() { running, markErr = mark(ctx, u.running) })
 	m, err := take()
 	marking.Wait()
 	if markErr == nil {
@@ -143,14 +149,6 @@ func (u *Upload) Run(ctx context.Context, dir string, take func() (*backup.Manif
 		return false, err
 	}
 	return u.finish(ctx)
-}
-
-// runningKey names the member's marker. An upload can take days, so the marker moves to a new key after maxVersions writes.
-func (u *Upload) runningKey(writes int) string {
-	if writes < maxVersions {
-		return u.Backup.nodeKey(u.node, runningSuffix)
-	}
-	return u.Backup.nodeKey(u.node, fmt.Sprint(".", writes/maxVersions, runningSuffix))
 }
 
 // send stores the plan, the files and the manifest.
@@ -193,37 +191,92 @@ func (u *Upload) send(ctx context.Context, dir string, m *backup.Manifest, runni
 	return nil
 }
 
-// sendFiles uploads the files that the repository lacks.
+// lackingFile is a file that a backup must upload.
+type lackingFile struct {
+	backup.File
+	name string // in files/
+	flaw error  // of the stored file; nil if none is stored
+}
+
+// sendFiles uploads the files that the repository lacks, or cannot read.
 func (u *Upload) sendFiles(ctx context.Context, dir string, m *backup.Manifest) error {
 	marked, err := u.repo.marks(ctx)
 	if err != nil {
 		return err
 	}
-	sizes, err := u.repo.files(ctx)
+	lacking, err := u.lacking(ctx, m, marked)
 	if err != nil {
 		return err
 	}
-	var lacking []backup.File
-	present, before, seen := m.Bytes(), u.uploaded, map[string]bool{}
-	for _, f := range m.Files {
-		name := u.Backup.storedName(m, f)
-		if size, ok := sizes[name]; (!ok || size != u.storedSize(f) || marked[name]) && !seen[name] {
-			lacking, present, seen[name] = append(lacking, f), present-f.Bytes, true
-		}
+	present, before := m.Bytes(), u.uploaded
+	for _, f := range lacking {
+		present -= f.Bytes
+		u.readable[f.name] = true // or the backup fails
 	}
 	progress := &meter{tell: func(done, _ int64) {
 		u.uploaded = before + done
 		u.Progress(present+done, u.uploaded)
 	}}
 	progress.add(0)
-	return each(ctx, lacking, func(ctx context.Context, f backup.File) error {
-		name := u.Backup.storedName(m, f)
-		err := objectstore.Retry(ctx, func() error { return u.sendFile(ctx, dir, f, fileKey(name), progress) })
-		if err == nil && marked[name] {
-			err = u.repo.remove(ctx, damagedDir+"/"+name)
+	return each(ctx, lacking, func(ctx context.Context, f lackingFile) error {
+		err := objectstore.Retry(ctx, func() error { return u.sendFile(ctx, dir, f.File, fileKey(f.name), progress) })
+		switch retained := errors.Is(err, objectstore.ErrRetained); {
+		case retained && f.flaw != nil:
+			return fmt.Errorf("%w, so it cannot be uploaded again: %w. Back up to a new location", err, f.flaw)
+		case retained: // another member has stored the file, or an attempt whose reply was lost
+			progress.add(f.Bytes)
+			return u.repo.probe(ctx, fileKey(f.name))
+		case err == nil && marked[f.name]:
+			return u.repo.remove(ctx, damagedDir+"/"+f.name)
 		}
 		return err
 	})
+}
+
+// lacking returns the files of a manifest that cannot be reused. A listing also shows files that are archived, or whose KMS key is
+// disabled, so each listed file is probed once.
+func (u *Upload) lacking(ctx context.Context, m *backup.Manifest, marked map[string]bool) (lacking []lackingFile, _ error) {
+	sizes, err := u.repo.files(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var unproven []lackingFile
+	var proven int64
+	seen := map[string]bool{}
+	for _, file := range m.Files {
+		f := lackingFile{File: file, name: u.Backup.storedName(m, file)}
+		switch size, listed := sizes[f.name]; {
+		case seen[f.name]:
+		case marked[f.name] || listed && size != u.storedSize(file):
+			f.flaw = &damageError{fileKey(f.name), isDamaged}
+			lacking = append(lacking, f)
+		case !listed:
+			lacking = append(lacking, f)
+		case u.readable[f.name]:
+			proven += f.Bytes
+		default:
+			unproven = append(unproven, f)
+		}
+		seen[f.name] = true
+	}
+	var mu sync.Mutex
+	err = eachOn(ctx, probeWorkers, unproven, func(ctx context.Context, f lackingFile) error {
+		f.flaw = u.repo.probe(ctx, fileKey(f.name))
+		if objectstore.IsTransient(f.flaw) || ctx.Err() != nil {
+			return f.flaw
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if f.flaw != nil {
+			lacking, u.Unreadable = append(lacking, f), f.flaw
+			return nil
+		}
+		u.readable[f.name] = true
+		proven += f.Bytes
+		u.Progress(proven, u.uploaded) // many probes must not look like a backup that hangs
+		return nil
+	})
+	return lacking, err
 }
 
 func (u *Upload) storedSize(f backup.File) int64 {

@@ -21,6 +21,9 @@ func Run(t *testing.T, s objectstore.Store) {
 	if _, err := s.Get(ctx, "files/no/such"); !errors.Is(err, objectstore.ErrAbsent) {
 		t.Errorf("get of an absent key: %v", err)
 	}
+	if err := s.Probe(ctx, "files/no/such"); !errors.Is(err, objectstore.ErrAbsent) {
+		t.Errorf("probe of an absent key: %v", err)
+	}
 	check(t, s.Remove(ctx, "files/no/such"))
 	check(t, s.Put(ctx, "filesystem/x", 1, strings.NewReader("x")))
 	data := make([]byte, 2*objectstore.PartBytes+1)
@@ -29,6 +32,7 @@ func Run(t *testing.T, s objectstore.Store) {
 	broken := errors.New("broken")
 	for _, size := range []int64{0, 1, objectstore.PartBytes, objectstore.PartBytes + 1, 2*objectstore.PartBytes + 1, 7} {
 		check(t, s.Put(ctx, key, size, bytes.NewReader(data[:size])))
+		check(t, s.Probe(ctx, key))
 		// A reader that fails, even after its last byte, leaves the key as it was.
 		for _, good := range []int64{size / 2, size} {
 			if err := s.Put(ctx, key, size, io.MultiReader(bytes.NewReader(make([]byte, good)), iotest.ErrReader(broken))); !errors.Is(err, broken) {
@@ -68,6 +72,12 @@ func Run(t *testing.T, s objectstore.Store) {
 	}
 	if got := Keys(s, "backups"); got != nil {
 		t.Errorf("left: %q", got)
+	}
+	for _, key := range s.RemoveBatch(ctx, []string{key, "files/no/such"}) {
+		check(t, s.Remove(ctx, key))
+	}
+	if got := Keys(s, "files"); got != nil || Keys(s, "filesystem") == nil {
+		t.Errorf("a batch has left %q, or has deleted another key", got)
 	}
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
