@@ -20,6 +20,8 @@ const (
 	renewEvery = time.Minute
 	// leaseTime is how long a renewal allows uploads and deletions.
 	leaseTime = 2 * renewEvery
+	// findTimeout limits the search for the newest key of the owner record. A listing that hangs must not delay the next probe for long.
+	findTimeout = 15 * time.Second
 	// probation is the number of renewals before a directory on a new mount deletes objects. If it is a disk snapshot, the original has objected by then.
 	probation = 4
 )
@@ -92,9 +94,10 @@ func (c *claim) probe(ctx context.Context, hasStubs bool) error {
 	if s.released {
 		return nil
 	}
-	r, err := readRecord(ctx, c.objects, c.file.Store)
+	key := ownerKey(c.file.Store)
+	r, err := readRecord(ctx, c.objects, key)
 	if c.rewritesLocked(err, hasStubs) { // one wrong answer must not overwrite the record of a rival
-		r, err = readRecord(ctx, c.objects, c.file.Store)
+		r, err = readRecord(ctx, c.objects, key)
 	}
 	rewrite := c.rewritesLocked(err, hasStubs)
 	var problem error
@@ -105,10 +108,8 @@ func (c *claim) probe(ctx context.Context, hasStubs bool) error {
 		return err
 	case errors.Is(err, errNoRecord) && c.mayBeRemovedLocked():
 		return nil
-	case err == nil && !c.file.wrote(r) && !c.force:
-		problem = c.disputeLocked(ctx)
 	case rewrite || time.Since(s.renewed) >= renewEvery:
-		problem = c.renewLocked(ctx, r)
+		problem = c.renewLocked(ctx, newestRecord{record: r, key: key, failure: err})
 	}
 	c.publishLocked(func(s *claimState) { s.problem = problem })
 	return nil
@@ -125,33 +126,47 @@ func (c *claim) mayBeRemovedLocked() bool {
 }
 
 // disputeLocked stops a rival that has taken the record from this running node. A node that never held the record leaves it alone.
-func (c *claim) disputeLocked(ctx context.Context) error {
+func (c *claim) disputeLocked(ctx context.Context, key recordKey) error {
 	if c.renewals == 0 {
 		return errRival
 	}
-	err := record{Node: c.site.Node}.write(ctx, c.objects, c.file.Store)
+	err := record{Node: c.site.Node}.write(ctx, c.objects, key)
 	if err != nil {
 		return err
 	}
 	return errRival
 }
 
-func (c *claim) renewLocked(ctx context.Context, stored record) error {
+// renewLocked writes the owner record, unless a rival has written it. first is the read of its first key, which is repaired if it has failed.
+func (c *claim) renewLocked(ctx context.Context, first newestRecord) error {
+	finding, cancel := context.WithTimeoutCause(ctx, findTimeout, errTimeout)
+	defer cancel()
+	stored, err := findNewest(finding, c.objects, first)
+	switch {
+	case err != nil:
+		return err
+	case stored.failure == nil && !c.file.wrote(stored.record) && !c.force:
+		return c.disputeLocked(ctx, stored.key)
+	case stored.failure != nil && stored.key != first.key && !errors.Is(stored.failure, errBadRecord) && !c.force:
+		return stored.failure // it may be the record of a rival
+	}
 	f := c.file
-	if !slices.Contains(f.Runs, c.run) { // a request of the last run may still arrive
-		f.Runs = slices.DeleteFunc(slices.Clone(f.Runs), func(run string) bool { return run != stored.Run && run != f.Runs[len(f.Runs)-1] })
+	if !slices.Contains(f.Runs, c.run) { // a request of the last run may still arrive, and the first key counts again if the later keys are deleted
+		f.Runs = slices.DeleteFunc(slices.Clone(f.Runs), func(run string) bool {
+			return run != stored.Run && run != first.Run && run != f.Runs[len(f.Runs)-1]
+		})
 		f.Runs = append(f.Runs, c.run)
 	}
-	f.Count++
+	f.Count = max(f.Count, stored.key.since) + 1 // an old copy that takes over has a lower count
 	if c.renewals+1 >= probation {
 		f.Mount = c.mount
 	}
-	err := f.write(c.site)
+	err = f.write(c.site)
 	if err != nil {
 		return err
 	}
 	c.file = f
-	err = record{Node: c.site.Node, Run: c.run, Count: f.Count}.write(ctx, c.objects, f.Store)
+	err = c.storeLocked(ctx, first, stored)
 	if err != nil {
 		return err
 	}
@@ -159,6 +174,36 @@ func (c *claim) renewLocked(ctx context.Context, stored record) error {
 	c.renewals++
 	c.publishLocked(func(s *claimState) { s.renewed, s.proven = time.Now(), f.Mount == c.mount })
 	return nil
+}
+
+// storeLocked writes the record to its newest key, or to a new key once that key has had its renewals.
+func (c *claim) storeLocked(ctx context.Context, first, stored newestRecord) error {
+	r, key := record{Node: c.site.Node, Run: c.run, Count: c.file.Count}, stored.key
+	if r.Count-key.since >= renewalsPerKey && c.site.upgradeFinished() { // release 0.8 reads only the first key
+		key.since = r.Count
+	}
+	err := r.write(ctx, c.objects, key)
+	if err == nil && first.failure != nil && key != first.key {
+		err = r.write(ctx, c.objects, first.key)
+	}
+	if err != nil {
+		return err
+	}
+	superseded := stored.later[:max(len(stored.later)-keptRenewalKeys, 0)]
+	_ = removeKeys(ctx, c.objects, superseded) // or the next renewal does
+	return nil
+}
+
+// checkReplace returns an error if the location refuses to replace the owner record, as a bucket with a retention policy does.
+// REQUIRES: the record has just been renewed.
+func (c *claim) checkReplace(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := record{Node: c.site.Node, Run: c.run, Count: c.file.Count}.write(ctx, c.objects, ownerKey(c.file.Store))
+	if errors.Is(err, ErrUnreachable) { // some servers throttle two writes of a key within a second
+		return nil
+	}
+	return err
 }
 
 // confirmLocation records that the location has passed all checks. Later starts take its failures for an outage, not for wrong settings.
@@ -191,7 +236,10 @@ func (c *claim) release(ctx context.Context) error {
 	if !c.file.Recalling {
 		return nil
 	}
-	err := c.objects.Remove(ctx, ownerKey(c.file.Store))
+	err := removeLaterKeys(ctx, c.objects, c.file.Store)
+	if err == nil {
+		err = errors.Join(c.objects.Sweep(ctx, tablesDir(c.file.Store)), c.objects.Remove(ctx, ownerKey(c.file.Store).String()))
+	}
 	if err == nil {
 		c.file.Emptied = true
 		err = c.file.write(c.site)

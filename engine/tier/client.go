@@ -248,13 +248,15 @@ type Objects interface {
 	Sweep(ctx context.Context, dir string) error
 }
 
-// The directories of a location. Each has one entry for each store id.
+// The directories of a location. Each has at most one entry for each store id.
 const (
-	OwnersDir = "owners"
-	TablesDir = "tables"
+	OwnersDir   = "owners"
+	TablesDir   = "tables"
+	RenewalsDir = "renewals"
 )
 
-func ownerKey(store string) string  { return OwnersDir + "/" + store }
-func tablesDir(store string) string { return TablesDir + "/" + store }
+func ownerKey(store string) recordKey { return recordKey{store: store} }
+func renewalsDir(store string) string { return RenewalsDir + "/" + store }
+func tablesDir(store string) string   { return TablesDir + "/" + store }
 
 func objectKey(store string, id ObjectID) string { return tablesDir(store) + "/" + id.String() }

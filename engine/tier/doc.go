@@ -12,7 +12,8 @@
 //
 //	<dir>/rows/000123.sst   a table, or its stub        <location>/tables/<store>/<object>   a whole table
 //	<dir>/tier/claim        the store id and its token  <location>/owners/<store>            the owner record
-//	<dir>/tier/anchor       empty; a copy has another inode
+//	<dir>/tier/anchor       empty; a copy has another   <location>/renewals/<store>/<count> its later keys
+//	                        inode
 //	<dir>/tier/cache-<n>    cached pages of objects
 //
 // The package does not parse tables, and does not decide which tables are cold: see Host. docs/design/tier.md gives the reasons.

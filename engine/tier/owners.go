@@ -36,9 +36,9 @@ var (
 	errBadRecord = errors.New("this node's owner record is damaged")
 )
 
-func readRecord(ctx context.Context, objects Objects, store string) (r record, err error) {
+func readRecord(ctx context.Context, objects Objects, key recordKey) (r record, err error) {
 	b := make([]byte, recordBytes)
-	err = objects.ReadAt(ctx, ownerKey(store), b, 0)
+	err = objects.ReadAt(ctx, key.String(), b, 0)
 	if errors.Is(err, ErrMissing) {
 		return r, errNoRecord
 	} else if err != nil {
@@ -51,13 +51,13 @@ func readRecord(ctx context.Context, objects Objects, store string) (r record, e
 	return r, nil
 }
 
-func (r record) write(ctx context.Context, objects Objects, store string) error {
+func (r record) write(ctx context.Context, objects Objects, key recordKey) error {
 	r.Renewed = time.Now().UTC()
 	b, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	return objects.Put(ctx, ownerKey(store), recordBytes, bytes.NewReader(fmt.Appendf(nil, "%-*s\n", recordBytes-1, b)))
+	return objects.Put(ctx, key.String(), recordBytes, bytes.NewReader(fmt.Appendf(nil, "%-*s\n", recordBytes-1, b)))
 }
 
 // Owners lists the stores in a location, sorted by their ids.
@@ -71,9 +71,9 @@ func Owners(ctx context.Context, objects Objects) (owners []Owner, err error) {
 		if _, ok := parseObjectID(store); !ok {
 			continue
 		}
-		r, err := readRecord(ctx, objects, store)
+		r, err := readRecord(ctx, objects, ownerKey(store))
 		if errors.Is(err, errNoRecord) || errors.Is(err, errBadRecord) { // one such answer can be wrong
-			r, err = readRecord(ctx, objects, store)
+			r, err = readRecord(ctx, objects, ownerKey(store))
 		}
 		if errors.Is(err, errNoRecord) {
 			var now []string
@@ -85,7 +85,14 @@ func Owners(ctx context.Context, objects Objects) (owners []Owner, err error) {
 		if err != nil && !errors.Is(err, errBadRecord) {
 			return nil, err
 		}
-		owners = append(owners, Owner{Store: store, Node: r.Node, Renewed: r.Renewed})
+		newest, err := findNewest(ctx, objects, newestRecord{record: r, key: ownerKey(store)})
+		if err == nil && !errors.Is(newest.failure, errBadRecord) {
+			err = newest.failure
+		}
+		if err != nil {
+			return nil, err
+		}
+		owners = append(owners, Owner{Store: store, Node: newest.Node, Renewed: newest.Renewed})
 	}
 	return owners, nil
 }
@@ -112,11 +119,11 @@ func Erase(ctx context.Context, objects Objects, store string) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(removeObjects(ctx, objects, store, all), objects.Sweep(ctx, tablesDir(store)))
+	err = errors.Join(removeObjects(ctx, objects, store, all), removeLaterKeys(ctx, objects, store), objects.Sweep(ctx, tablesDir(store)))
 	if err != nil {
 		return err
 	}
-	return objects.Remove(ctx, ownerKey(store))
+	return objects.Remove(ctx, ownerKey(store).String())
 }
 
 // listObjects ignores keys that this package would not have made.

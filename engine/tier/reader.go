@@ -102,7 +102,7 @@ func (r *reader) download(ctx context.Context, e *extent) ([]byte, error) {
 	data, err := r.client.read(ctx, key, e.span)
 	if errors.Is(err, ErrMissing) {
 		// In an unmounted directory all objects are missing. The record is read between two attempts, so that one change of the mount cannot mislead.
-		_, err = readRecord(ctx, r.client, r.store)
+		_, err = readRecord(ctx, r.client, ownerKey(r.store))
 		if err != nil {
 			poke(r.client.failed)
 			return nil, unreachable(err)

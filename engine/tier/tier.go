@@ -98,7 +98,7 @@ func open(site Site, o Options) (*Tier, error) {
 	}
 	t.store = t.claim.file.Store
 	known := t.claim.file.Location == o.Location
-	outage := t.checkRights(hasStubs)
+	outage := t.checkRights(hasStubs, known)
 	if outage != nil && (!known || errors.Is(outage, errRival)) {
 		return nil, outage
 	}
@@ -123,8 +123,8 @@ func open(site Site, o Options) (*Tier, error) {
 	return t, nil
 }
 
-// checkRights takes the claim, and makes each kind of request once.
-func (t *Tier) checkRights(hasStubs bool) error {
+// checkRights takes the claim, and makes each kind of request once. known says that the location has passed these checks before.
+func (t *Tier) checkRights(hasStubs, known bool) error {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), putTimeout, errTimeout)
 	defer cancel()
 	err := t.claim.probe(ctx, hasStubs)
@@ -136,6 +136,12 @@ func (t *Tier) checkRights(hasStubs bool) error {
 		return err
 	} else if err != nil {
 		return fmt.Errorf("write the owner record: %w", err)
+	}
+	if !known {
+		err = t.claim.checkReplace(ctx)
+		if err != nil {
+			return fmt.Errorf("replace the owner record: %w: a tier needs a location in which it can replace and delete objects", err)
+		}
 	}
 	_, err = t.client.List(ctx, OwnersDir)
 	if err != nil {

@@ -154,6 +154,7 @@ func (l *Location) Sweep(ctx context.Context, dir string) error {
 		if err != nil || !l.isDir {
 			return err
 		}
-		return l.driver.Sweep(ctx, path.Join(tier.OwnersDir, path.Base(dir))+".", now.Add(-recordWriteTime))
+		store, before := path.Base(dir), now.Add(-recordWriteTime)
+		return errors.Join(l.driver.Sweep(ctx, tier.OwnersDir+"/"+store+".", before), l.driver.Sweep(ctx, tier.RenewalsDir+"/"+store+"/", before))
 	})
 }
