@@ -148,7 +148,7 @@ func (c *claim) renewLocked(ctx context.Context, first newestRecord) error {
 	case stored.failure == nil && !c.file.wrote(stored.record) && !c.force:
 		return c.disputeLocked(ctx, stored.key)
 	case stored.failure != nil && stored.key != first.key && !errors.Is(stored.failure, errBadRecord) && !c.force:
-		return stored.failure // it may be the record of a rival
+		return fmt.Errorf("read the owner record: %w", stored.failure) // it may be the record of a rival
 	}
 	f := c.file
 	if !slices.Contains(f.Runs, c.run) { // a request of the last run may still arrive, and the first key counts again if the later keys are deleted
@@ -168,7 +168,7 @@ func (c *claim) renewLocked(ctx context.Context, first newestRecord) error {
 	c.file = f
 	err = c.storeLocked(ctx, first, stored)
 	if err != nil {
-		return err
+		return fmt.Errorf("write the owner record: %w", err)
 	}
 	c.force = false
 	c.renewals++

@@ -34,13 +34,16 @@ func (k recordKey) String() string {
 // laterKeys returns the keys of an owner record except the first key, oldest first.
 func laterKeys(ctx context.Context, objects Objects, store string) (later []recordKey, _ error) {
 	names, err := listTwice(ctx, objects, renewalsDir(store))
+	if err != nil {
+		return nil, fmt.Errorf("list objects: %w", err)
+	}
 	for _, name := range names {
 		since, _ := strconv.ParseUint(path.Base(name), 10, 64)
 		if key := (recordKey{store, since}); key.String() == name {
 			later = append(later, key)
 		}
 	}
-	return later, err
+	return later, nil
 }
 
 // newestRecord is the present state of an owner record.

@@ -132,10 +132,8 @@ func (t *Tier) checkRights(hasStubs, known bool) error {
 		return err
 	}
 	err = t.claim.state.Load().problem
-	if errors.Is(err, errRival) {
+	if err != nil {
 		return err
-	} else if err != nil {
-		return fmt.Errorf("write the owner record: %w", err)
 	}
 	if !known {
 		err = t.claim.checkReplace(ctx)
