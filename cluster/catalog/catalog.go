@@ -144,8 +144,7 @@ func (c *Catalog) store(records []record) error {
 		return nil
 	}
 	if c.opt.Save != nil {
-		stored := append(make([]byte, 0, next.size()+8*len(next.records)+16), storedFormat)
-		if err := c.opt.Save(appendRecords(stored, next.records)); err != nil {
+		if err := c.opt.Save(next.Stored()); err != nil {
 			return fmt.Errorf("catalog: save: %w", err)
 		}
 	}

@@ -19,6 +19,8 @@ const (
 	Settings Kind = 2
 	// Users are the users that commands have changed or deleted. A record has the user's name.
 	Users Kind = 3
+	// Origin are the records that say where the cluster comes from. Each restore writes them anew.
+	Origin Kind = 4
 )
 
 // Stamp orders the changes of one kind. It is the wall clock in ns since the Unix epoch, raised above all stamps that the writer has seen.
