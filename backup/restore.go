@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/dynamo/register"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring/founding"
@@ -40,8 +41,10 @@ type Restoring struct {
 	Check func(*engine.Store) error
 	// CheckRing may refuse the restored ring, or return warnings; it may be nil. It is not called for a backup without a ring.
 	CheckRing func(*engine.Store, *founding.Document) (warnings []string, err error)
-	// Adopt may change the settings in the restored store, and returns more warnings; it may be nil.
-	Adopt func(*engine.Store) (warnings []string, err error)
+	// Later has the records that have followed the catalog of the backup; it may be nil.
+	Later *catalog.Snapshot
+	// Adopt completes the catalog of the restored store, and returns more warnings; it may be nil. It gets Later.
+	Adopt func(s *engine.Store, later *catalog.Snapshot) (warnings []string, err error)
 	// Progress is told how many bytes of all are in place.
 	Progress func(done, all int64)
 }
@@ -155,7 +158,7 @@ func (r *Restoring) change(s *engine.Store, out *Restored) error {
 		}
 	}
 	if r.Adopt != nil {
-		warnings, err := r.Adopt(s)
+		warnings, err := r.Adopt(s, r.Later)
 		if err != nil {
 			return err
 		}

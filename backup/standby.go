@@ -22,6 +22,8 @@ import (
 //	ready     the restored store is complete
 //	chosen    the next start switches to it
 //	replaced  the former store, until the node has started on the new one
+//
+// The file of Carry lies beside them.
 type Standby struct {
 	Dir  string     // the data directory
 	Tier *tier.Tier // of the running store, for Prepare and Choose; may be nil

@@ -103,7 +103,7 @@ func backupSettings() []Setting {
 			codec: withWord(textCodec(KindDuration, expectSchedule, schedule, parseSchedule), expectSchedule, Off, "", schedule),
 		}, {
 			Name: "backup.keep", Group: groupBackup, Runtime: true, Ring: true,
-			Doc:   "How far back you can restore. The cluster [deletes older backups](backup.md#schedule-backups), including manual backups. With `off`, it deletes nothing.",
+			Doc:   "How far back you can restore. The cluster [deletes its older automatic backups](backup.md#schedule-backups). With `off`, it deletes nothing.",
 			codec: withWord(duration("", span{lo: 10 * time.Second, hi: 3650 * day}, keep), "a duration from 10s to 3650d, such as 14d, or off", Off, 0, keep),
 		}, {
 			Name: "backup.endpoint", Group: groupBackup, Secret: true, Private: true,

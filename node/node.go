@@ -169,6 +169,9 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	logRecovery(n.log, n.store.Recovery())
 	n.shortage = shortageWatch{sizes: n.sizes, log: n.log, metrics: n.store.Metrics, moreIndexBytes: storeOptions.MoreIndexBytes}
 	n.shortage.start(ctx)
+	if err := n.receiveCarried(cfg); err != nil {
+		return nil, err
+	}
 	if n.catalog, err = n.openCatalog(); err != nil {
 		return nil, err
 	}
@@ -244,7 +247,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 	})
 	n.backups = backuprunner.New(backuprunner.Options{
 		Log: n.log, Store: n.store, Name: n.description.Name, Advertise: n.advertise, ClusterName: cfg.ClusterName,
-		Standalone: n.state == nil, Membership: n.connected.Load, Serving: n.servingCore, Restoring: n.restorer.Downloading,
+		Standalone: n.state == nil, Membership: n.connected.Load, Serving: n.servingCore, Restoring: n.restorer.Downloading, Lineage: n.lineage,
 		Backup: backup.Taking{Program: n.version, Dir: cfg.Dir},
 		BackedUp: func() {
 			if n.serving.Load() != nil {

@@ -48,6 +48,7 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 	}
 	r.archive, err = delivery.NewArchive(n.store, box, delivery.ArchiveOptions{
 		Location: cfg.BackupTo, Storage: repository.OptionsOf(cfg, os.Environ()), Cluster: n.archivedCluster, Site: n.site(cfg),
+		Catalog: n.catalog.Snapshot,
 	})
 	if err != nil {
 		return err

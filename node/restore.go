@@ -37,7 +37,11 @@ func Restoring(cfg conf.Config) backup.Restoring {
 	r.CheckRing = func(s *engine.Store, d *founding.Document) ([]string, error) {
 		return checkOwnLevels(cfg, s, d.Document, nil)
 	}
-	r.Adopt = func(s *engine.Store) ([]string, error) { return dropKeep(cfg, s) }
+	r.Adopt = func(s *engine.Store, later *catalog.Snapshot) ([]string, error) {
+		nothing := catalog.New(catalog.Options{}).Snapshot()
+		_, warnings, err := adoption{own: cfg, running: nothing, later: later, lineage: repository.Lineage{Restored: time.Now().UTC()}}.apply(s)
+		return warnings, err
+	}
 	return r
 }
 
@@ -65,19 +69,27 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 		}
 		return checkOwnLevels(cfg, s, d.Document, running)
 	}
-	restoring.Adopt = func(s *engine.Store) ([]string, error) {
+	restoring.Adopt = func(s *engine.Store, later *catalog.Snapshot) ([]string, error) {
 		clients, _ := n.store.LoadState(mapClientsState) // they stay connected. A damaged state counts as absent
 		if err := s.SaveState(mapClientsState, clients); err != nil {
 			return nil, err
 		}
-		return adoptCatalog(n.settings.own(), n.catalog.Snapshot(), s)
+		n.catalog.Refresh()
+		running := n.catalog.Snapshot()
+		lineage := lineageIn(running).With(n.lineNodes()) // the switch ends the running cluster, so its backups become those of the restored cluster
+		lineage.Restored = time.Now().UTC()
+		return adoption{own: n.settings.own(), running: running, later: later, lineage: lineage}.applyAndCompare(s)
 	}
+	carry := &carrier{standby: n.standby(cfg), store: n.store, log: n.log}
+	n.catalog.Watch(carry.follow)
 	return restorer.New(restorer.Options{
 		Log: n.log, Self: id, Client: n.advertise, Name: cfg.ClusterName,
-		Standby: n.standby(cfg), Storage: storage, Restoring: restoring,
+		Standby: n.standby(cfg), Storage: storage, Restoring: restoring, Choose: carry.choose,
 		DiskReserve: func() int64 { return n.diskLimits().Reserve },
 		Replicas:    newCharter(cfg).Replicas, PartitionSlots: cfg.PartitionSlots, Peers: cfg.PlacementPeers, Weight: uint32(cfg.Weight),
-		Fit: func(s *engine.Store, was, now *ring.Document) ([]string, error) { return fitSettings(s, was, now) },
+		Fit: func(s *engine.Store, was, now *ring.Document) ([]string, error) {
+			return fitSettings(s, n.catalog.Snapshot(), was, now)
+		},
 		Serving: func() (*cluster.Node, *member.Membership) {
 			if n.serving.Load() == nil {
 				return nil, nil
@@ -242,7 +254,7 @@ func (visit levelVisitor) own(cfg conf.Config, seen *catalog.Snapshot) error {
 }
 
 // fitSettings replaces the levels of a merged store that its new ring lacks, and returns warnings. was is nil for a backup without a ring.
-func fitSettings(s stateStore, was, now *ring.Document) (warnings []string, err error) {
+func fitSettings(s stateStore, running *catalog.Snapshot, was, now *ring.Document) (warnings []string, err error) {
 	c, err := restoredCatalog(s)
 	if err != nil {
 		return nil, fmt.Errorf("read the users and settings: %w", err)
@@ -259,7 +271,8 @@ func fitSettings(s stateStore, was, now *ring.Document) (warnings []string, err 
 		return nil, fmt.Errorf("change the restored consistency levels: %w", err)
 	}
 	limit, _ := c.Snapshot().Get(catalog.Settings, "maxmemory")
-	if growth := largestShare(now) / largestShare(was); limit != "" && limit != "0" && growth > 1.05 {
+	present, _ := running.Get(catalog.Settings, "maxmemory")
+	if growth := largestShare(now) / largestShare(was); limit != present && limit != "" && limit != "0" && growth > 1.05 {
 		warnings = append(warnings, fmt.Sprintf("the backup sets maxmemory to %s for each node, but a node of this cluster gets %.1f times as much data. "+
 			"Nodes above the limit evict keys or refuse writes: raise it with CONFIG SET maxmemory", limit, growth))
 	}
@@ -280,8 +293,8 @@ func largestShare(d *ring.Document) float64 {
 	return float64(slices.Max(held)) / float64(len(d.Lists))
 }
 
-// checkOwnLevels compares the levels of a node's configuration with the ring of a copied backup. It refuses to replace a running ring that
-// provides a level by a ring that lacks it. Other unusable levels are warnings. running may be nil.
+// checkOwnLevels compares the levels of a node's configuration and catalog with the ring of a copied backup. It refuses to replace a running
+// ring that provides a level by a ring that lacks it. Other unusable levels are warnings. running may be nil.
 func checkOwnLevels(cfg conf.Config, s stateStore, restored, running *ring.Document) (warnings []string, err error) {
 	c, err := restoredCatalog(s)
 	if err != nil { // the node fetches the catalog from the other members
@@ -294,11 +307,12 @@ func checkOwnLevels(cfg conf.Config, s stateStore, restored, running *ring.Docum
 		case running != nil && levelProblem(running, level) == nil:
 			lost = append(lost, fmt.Sprintf("%s (%v)", place, problem))
 		default:
-			warnings = append(warnings, fmt.Sprintf("change %s in the node's configuration, because the restored cluster cannot provide it: %v", place, problem))
+			warnings = append(warnings, fmt.Sprintf("change %s, because the restored cluster cannot provide it: %v", place, problem))
 		}
 		return level
 	})
-	if err := check.own(cfg, c.Snapshot()); err != nil || len(lost) == 0 {
+	_, err = check.records(c.Snapshot())
+	if err := errors.Join(err, check.own(cfg, c.Snapshot())); err != nil || len(lost) == 0 {
 		return warnings, err
 	}
 	return nil, errors.New("the backup's ring cannot provide the node's configured levels: " + strings.Join(lost, "; ") +

@@ -30,6 +30,8 @@ func (s restoredStates) catalog(t *testing.T) *catalog.Catalog {
 	return c
 }
 
+func noRecords() *catalog.Snapshot { return catalog.New(catalog.Options{}).Snapshot() }
+
 // backedUp returns the states of a cluster in which commands have set some settings and users.
 func backedUp(t *testing.T, settings map[string]string, users ...conf.User) restoredStates {
 	t.Helper()
@@ -88,7 +90,7 @@ func TestMergeReplacesTheLevelsThatTheRingLacks(t *testing.T) {
 		var warnings []string
 		for _, node := range []restoredStates{s, twin} {
 			var err error
-			if warnings, err = fitSettings(node, nil, ringIn(t, c.dcs...)); err != nil {
+			if warnings, err = fitSettings(node, noRecords(), nil, ringIn(t, c.dcs...)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -126,10 +128,17 @@ func TestMergeOntoFewerNodesWarnsOfMaxmemory(t *testing.T) {
 		was, now *ring.Document
 		warns    bool
 	}{{"4gb", six, three, true}, {"0", six, three, false}, {"4gb", three, six, false}, {"4gb", nil, three, false}} {
-		warnings, err := fitSettings(backedUp(t, map[string]string{"maxmemory": c.limit}), c.was, c.now)
+		warnings, err := fitSettings(backedUp(t, map[string]string{"maxmemory": c.limit}), noRecords(), c.was, c.now)
 		if err != nil || strings.Contains(strings.Join(warnings, ""), "maxmemory to 4gb for each node, but a node of this cluster gets 2.0 times") != c.warns {
 			t.Errorf("%s: %q, %v", c.limit, warnings, err)
 		}
+	}
+}
+
+func TestCopyChecksTheKeptLevels(t *testing.T) {
+	kept := backedUp(t, map[string]string{"consistency.read": "LOCAL_ONE"})
+	if _, err := checkOwnLevels(conf.Default(), kept, ringIn(t, ""), ringIn(t, "eu")); err == nil {
+		t.Error("the restored ring cannot serve reads")
 	}
 }
 

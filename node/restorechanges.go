@@ -2,67 +2,71 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/server/acl"
 )
 
-// adoptCatalog gives a restored store the backup settings of the running cluster, and names everything else that the switch will change.
-// own has the node's settings without the records of the running catalog.
-func adoptCatalog(own conf.Config, running *catalog.Snapshot, s stateStore) (warnings []string, err error) {
-	c, err := restoredCatalog(s)
-	if err != nil { // the node fetches the catalog from the other members
-		return []string{"this node's copy of the users and settings is unreadable, so their changes are not listed. Check backup.keep after the restore"}, nil
-	}
-	if warnings, err = keepBackupSettings(own, running, c); err != nil {
-		return nil, err
-	}
-	listed, err := usersOf(own)
-	restored := c.Snapshot()
-	return slices.Concat(warnings,
-		settingChanges(own, running, restored),
-		passwordChange(own, running, restored),
-		namedChanges("users", userTexts(listed, running), userTexts(listed, restored)),
-		namedChanges("function libraries", maps.Collect(running.All(catalog.Libraries)), maps.Collect(restored.All(catalog.Libraries))),
-	), err
+// adoption decides the catalog of a restored store. See docs/design/backup.md#the-catalog-after-a-restore.
+type adoption struct {
+	own     conf.Config       // the node's settings without the records of the running catalog
+	running *catalog.Snapshot // empty if no cluster runs
+	later   *catalog.Snapshot // from the continuous backup; may be nil
+	lineage repository.Lineage
 }
 
-// dropKeep is adoptCatalog without a running cluster.
-func dropKeep(own conf.Config, s stateStore) (warnings []string, err error) {
+// apply changes the catalog of a store, and returns it. It returns nil for an unreadable catalog, which the node's start deals with.
+func (a adoption) apply(s stateStore) (_ *catalog.Snapshot, warnings []string, err error) {
 	c, err := restoredCatalog(s)
-	if err != nil { // the node's start deals with it
-		return nil, nil
+	if err != nil {
+		return nil, nil, nil
 	}
-	return keepBackupSettings(own, catalog.New(catalog.Options{}).Snapshot(), c)
-}
-
-// keepBackupSettings lets no old setting end the protection, or prune backups that the operator keeps now.
-func keepBackupSettings(own conf.Config, running *catalog.Snapshot, restored *catalog.Catalog) (warnings []string, err error) {
+	if a.later != nil {
+		err = c.Merge(a.later, func(catalog.Kind, catalog.Stamp) bool { return true })
+	}
+	// A shorter time from the backup would prune backups that the operator keeps now.
 	const keep = "backup.keep"
-	old, _ := restored.Snapshot().Get(catalog.Settings, keep)
-	if _, set := running.Get(catalog.Settings, keep); !set && own.BackupKeep == 0 && old != "" && old != conf.Off {
+	old, _ := c.Snapshot().Get(catalog.Settings, keep)
+	_, set := a.running.Get(catalog.Settings, keep)
+	if !set && a.own.BackupKeep == 0 && old != "" && old != conf.Off {
 		warnings = append(warnings, "the setting backup.keep stays off, although it is "+old+" in the backup")
 	}
-	err = restored.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+	err = errors.Join(err, c.Keep(a.running), c.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
 		edits := catalog.Edits{}
-		for _, name := range []string{"backup.continuous", "backup.schedule", keep} {
-			if value, found := running.Get(catalog.Settings, name); found {
-				edits.Put(seen, catalog.Settings, name, value)
-			} else if name == keep {
-				edits.Delete(seen, catalog.Settings, name)
-			}
+		if !set {
+			edits.Delete(seen, catalog.Settings, keep)
 		}
-		return edits, nil
-	})
+		return edits, putLineage(edits, seen, a.lineage)
+	}))
 	if err != nil {
-		return nil, fmt.Errorf("keep the cluster's backup settings: %w", err)
+		return nil, nil, fmt.Errorf("keep the cluster's users and settings: %w", err)
 	}
-	return warnings, nil
+	return c.Snapshot(), warnings, nil
+}
+
+// applyAndCompare is apply, and names everything that the switch takes from the backup.
+func (a adoption) applyAndCompare(s stateStore) (warnings []string, err error) {
+	restored, warnings, err := a.apply(s)
+	if err != nil {
+		return nil, err
+	}
+	if restored == nil { // the node fetches the catalog from the other members
+		return []string{"this node's copy of the users and settings is unreadable, so their changes are not listed"}, nil
+	}
+	listed, err := usersOf(a.own)
+	return slices.Concat(warnings,
+		settingChanges(a.own, a.running, restored),
+		passwordChange(a.own, a.running, restored),
+		namedChanges("users", userTexts(listed, a.running), userTexts(listed, restored)),
+		namedChanges("function libraries", maps.Collect(a.running.All(catalog.Libraries)), maps.Collect(restored.All(catalog.Libraries))),
+	), err
 }
 
 func settingChanges(own conf.Config, before, after *catalog.Snapshot) (changes []string) {

@@ -40,6 +40,7 @@ type Options struct {
 	Standalone bool                      // the node cannot be joined, and never has a membership
 	Membership func() *member.Membership // returns nil until the node has links
 	Serving    func() *cluster.Node      // returns nil until the node serves clients
+	Lineage    func() repository.Lineage // may wait for other nodes; nil: the cluster knows only its present members
 	Restoring  func() bool               // reports whether a restore is reading a backup
 }
 
@@ -64,6 +65,9 @@ type Runner struct {
 
 // New returns a Runner. Close it before the node's store.
 func New(o Options) *Runner {
+	if o.Lineage == nil {
+		o.Lineage = func() repository.Lineage { return repository.Lineage{} }
+	}
 	r := &Runner{node: o, history: openBackupHistory(o.Store, o.Log)}
 	r.stop, r.end = context.WithCancel(context.Background())
 	r.unstage() // after a crash during an upload

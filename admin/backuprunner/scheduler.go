@@ -35,13 +35,17 @@ const (
 // stalled reports whether no range takes new writes. Neither function may block. REQUIRES: the node serves.
 func (r *Runner) RunSchedule(ctx context.Context, settings func() schedule.Settings, stalled func() bool) {
 	var s *scheduler
+	var pruning pruner
+	defer pruning.stop()
 	for stdx.Sleep(ctx, scheduleTick) == nil {
 		problem, wanted := "", settings()
 		switch leads, allUp := r.leadsSchedule(); {
 		case !leads || wanted == schedule.Settings{}:
+			pruning.stop()
 			s = nil
 		case s == nil || s.settings != wanted:
-			s = &scheduler{runner: r, settings: wanted, since: time.Now(), stalled: stalled}
+			pruning.stop()
+			s = &scheduler{runner: r, settings: wanted, since: time.Now(), stalled: stalled, pruning: &pruning}
 		case time.Since(s.since) >= settleTime:
 			s.view.AllUp = allUp
 			s.tick(ctx)
@@ -72,8 +76,10 @@ type scheduler struct {
 	settings schedule.Settings
 	stalled  func() bool
 	since    time.Time
+	pruning  *pruner
 
 	view     schedule.View
+	own      repository.Backup      // the record that a backup would have now, without a name
 	repo     *repository.Repository // nil if the location has no repository yet
 	surveyed time.Time              // zero: the view is out of date
 	noticed  string                 // the id of the last finished backup that the view has
@@ -105,8 +111,11 @@ func (s *scheduler) note(ctx context.Context, a *attempts, job string, err error
 	}
 }
 
-// tick does at most one job. A prune goes before a scheduled backup, which may be due all the time.
+// tick makes a backup, or begins a prune. A prune begins before a scheduled backup, which may be due all the time.
 func (s *scheduler) tick(ctx context.Context) {
+	if result, ended := s.pruning.collect(); ended {
+		s.notePrune(ctx, result)
+	}
 	if last, _ := s.runner.line(""); last.Finished && last.ID != s.noticed {
 		s.noticed, s.surveyed = last.ID, time.Time{}
 	}
@@ -126,7 +135,7 @@ func (s *scheduler) tick(ctx context.Context) {
 	if !expired {
 		s.prunes, s.pruneObstacle = attempts{}, ""
 	}
-	prune := expired && s.prunes.allowed() && s.membersAllowPrune()
+	prune := expired && s.pruning.idle() && s.prunes.allowed() && s.membersAllowPrune()
 	if backUp && (reason != schedule.Scheduled || !prune) && s.membersReady(reason) {
 		s.backUp(ctx)
 	} else if prune {
@@ -160,10 +169,10 @@ func (s *scheduler) read(ctx context.Context) (err error) {
 	if node.BackupTo == "" {
 		return errors.New("backup.to is not set on this node")
 	}
-	var found repository.Inventory
+	var found []repository.Backup
 	s.repo, err = repository.Open(ctx, node.BackupTo, node.Storage)
 	if err == nil {
-		found, err = s.repo.Inventory(ctx)
+		found, err = s.repo.List(ctx)
 	} else if errors.Is(err, repository.ErrNoRepository) {
 		if !repository.IsS3(node.BackupTo) && (s.settings.Continuous || s.runner.history.lastSuccess.Load() != 0) {
 			return errors.New("the directory in backup.to has no repository. Mount it, or run rondo admin backup to begin a new repository")
@@ -173,13 +182,23 @@ func (s *scheduler) read(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.view.Ring, s.view.Backups, s.view.Reported, s.shared = own.Ring, nil, found.Reported, false
-	for _, b := range found.Backups {
-		if s.shared = s.shared || b.Finished && b.Ring != own.Ring; b.Cluster == own.Cluster {
+	own.Lineage = node.Lineage()
+	s.see(own, found)
+	return nil
+}
+
+// see makes the view of a cluster from all backups in its repository.
+func (s *scheduler) see(own repository.Backup, found []repository.Backup) {
+	s.own = own
+	s.view.Ring, s.view.Backups, s.shared = own.Ring, nil, false
+	line := repository.LineOf(own, found)
+	for _, b := range found {
+		ofLine := line.Has(b)
+		if ofLine {
 			s.view.Backups = append(s.view.Backups, scheduled(b))
 		}
+		s.shared = s.shared || b.Finished && (!ofLine || b.Ring != own.Ring)
 	}
-	return nil
 }
 
 func scheduled(b repository.Backup) schedule.Backup {
@@ -190,6 +209,7 @@ func scheduled(b repository.Backup) schedule.Backup {
 	return schedule.Backup{
 		Ref: b.Ref(), Ring: b.Ring, Began: b.Began, Taken: taken,
 		Finished: b.Finished, Running: b.Running, Partial: len(b.Missing) > 0, Damaged: b.Damage != "",
+		Settled: !b.Automatic() && b.Taken.To == 0,
 	}
 }
 
@@ -231,7 +251,7 @@ func (s *scheduler) backUp(ctx context.Context) {
 	if reason == schedule.NotDue {
 		return
 	}
-	name := "auto-" + s.view.Now.UTC().Format("20060102T150405Z")
+	name := repository.AutomaticName(s.view.Now)
 	err := s.runner.backupTurn.run(ctx, func(ctx context.Context) error {
 		s.runner.node.Log.Info("an automatic backup begins", "name", name, "reason", string(reason))
 		return s.runner.leadAutomatic(ctx, name, reason)
@@ -327,7 +347,7 @@ func keepObstacle(p *adminapi.BackupStatus, keep time.Duration) string {
 	return ""
 }
 
-// prune deletes the backups that have expired in a fresh view.
+// prune begins to delete the backups that have expired in a fresh view.
 func (s *scheduler) prune(ctx context.Context) {
 	if !s.survey(ctx) {
 		return
@@ -336,18 +356,26 @@ func (s *scheduler) prune(ctx context.Context) {
 	if !expired {
 		return
 	}
-	var done repository.Pruned
-	err := s.runner.pruneTurn.run(ctx, func(ctx context.Context) (err error) {
-		done, err = s.repo.Prune(ctx, repository.Policy{Names: refs, ChosenAt: s.view.Now})
-		if err == nil {
-			s.runner.node.Log.Info("old backups are pruned", "backups", len(done.Deleted), "files", done.Files, "bytes", done.Bytes)
-		}
-		return err
+	runner, repo, own := s.runner, s.repo, s.own
+	policy := repository.Policy{Names: refs, ChosenAt: s.view.Now, Owner: &own}
+	s.pruning.start(ctx, func(ctx context.Context) (result pruneResult) {
+		result.err = runner.pruneTurn.run(ctx, func(ctx context.Context) error {
+			done, err := repo.Prune(ctx, policy)
+			if err == nil {
+				runner.node.Log.Info("old backups are pruned", "backups", len(done.Deleted), "files", done.Files, "bytes", done.Bytes)
+			}
+			result.deleted = len(done.Deleted)
+			return err
+		})
+		return result
 	})
-	if err == nil && len(done.Deleted) == 0 { // by the storage's clock, the leftover is still running
+}
+
+func (s *scheduler) notePrune(ctx context.Context, result pruneResult) {
+	if result.err == nil && result.deleted == 0 { // by the storage's clock, a leftover may still be running
 		s.prunes.Tried(time.Now())
 	} else {
-		s.note(ctx, &s.prunes, "prune", err)
+		s.note(ctx, &s.prunes, "prune", result.err)
 	}
 	s.surveyed = time.Time{}
 }

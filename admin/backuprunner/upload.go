@@ -68,7 +68,8 @@ func (r *Runner) leadUpload(req adminapi.BackupRequest, extra bool) (p adminapi.
 		return p, err
 	}
 	record := r.newRecord(&p)
-	record.Extra = extra
+	record.Extra, record.Manual = extra, !req.Automatic
+	record.Lineage = r.node.Lineage()
 	repo, b, err := r.beginUpload(location, record)
 	if err != nil {
 		return p, fmt.Errorf("the backup has not begun: %w", err)

@@ -8,6 +8,7 @@
 //   - No node switches unless all members were ready a moment before.
 //   - Until it switches, a node's store is untouched.
 //   - A ring that has keys is replaced only on request.
+//   - A restore undoes no change that the running cluster has made to its users, settings or functions.
 //   - A restore to the latest time loses no write that the cluster had before the request.
 //
 // This package does not decide who may restore, and does not restart the node itself.

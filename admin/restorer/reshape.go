@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/backup/merge"
@@ -29,13 +30,18 @@ type source struct {
 }
 
 func (r *Restorer) find(ctx context.Context, req adminapi.RestoreRequest) (s source, err error) {
+	var running []object.NodeID
+	members, _ := r.running()
+	for _, m := range members {
+		running = append(running, object.NodeID(m.ID))
+	}
 	s.repo, err = repository.Open(ctx, req.From, r.o.Storage)
 	switch {
 	case err != nil:
 	case req.At == nil:
-		s.Backup, err = s.repo.Find(ctx, req.Name)
+		s.Backup, err = s.repo.FindFor(ctx, req.Name, running)
 	default:
-		q := repository.Query{At: *req.At, Name: req.Name}
+		q := repository.Query{At: *req.At, Name: req.Name, Running: running}
 		if !req.Rename {
 			q.Cluster = r.o.Name
 		}
@@ -114,6 +120,10 @@ func (r *Restorer) mergeShare(ctx context.Context, o order) (object.NodeID, erro
 	if err == nil && o.Point != nil {
 		replay, err = merge.RemoteReplay(ctx, s.repo, s.Backup, *o.Point)
 	}
+	var later repository.LaterCatalog
+	if err == nil {
+		later, err = s.repo.LaterCatalog(ctx, s.Backup, o.Point)
+	}
 	if err := cmp.Or(ringErr, err); err != nil {
 		return 0, err
 	}
@@ -126,12 +136,12 @@ func (r *Restorer) mergeShare(ctx context.Context, o order) (object.NodeID, erro
 				return errors.Join(r.o.Restoring.Check(store), r.o.Restoring.SaveStates(store), member.Restore(store, d, self, false))
 			},
 			Finish: func(store *engine.Store) error {
-				warnings, err := r.o.Fit(store, s.ring(), d.Document)
+				changes, err := r.o.Restoring.Adopt(store, later.Records)
 				if err != nil {
 					return err
 				}
-				changes, err := r.o.Restoring.Adopt(store)
-				r.warn(o, append(warnings, changes...))
+				fitted, err := r.o.Fit(store, s.ring(), d.Document)
+				r.warn(o, slices.Concat(later.Warnings, changes, fitted))
 				return err
 			},
 		}.Run(ctx)

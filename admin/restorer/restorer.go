@@ -44,6 +44,8 @@ type Options struct {
 	Continuous func() bool
 	// Obstacle returns why the node could not start with a new id; nil if it could.
 	Obstacle func() error
+	// Choose does the work of Standby.Choose.
+	Choose func() error
 	// Restart makes the node stop and start again. It must not block.
 	Restart func()
 }
@@ -246,8 +248,17 @@ func (r *Restorer) download(ctx context.Context, o order) (object.NodeID, error)
 	if err != nil {
 		return 0, err
 	}
+	b, err := repo.Find(ctx, o.Backup)
+	if err != nil {
+		return 0, err
+	}
+	later, err := repo.LaterCatalog(ctx, b, nil)
+	if err != nil {
+		return 0, err
+	}
 	seat, _ := o.To.Site.SeatOf(r.o.Self)
 	restoring := r.o.Restoring
+	restoring.Later = later.Records
 	restoring.To, restoring.Progress = o.To, func(_, _ int64) {}
 	restoring.Download = func(dir string, overflow *backup.Overflow) error {
 		return repo.Fetch(ctx, o.Backup, seat.Member, repository.Target{Dir: dir, Overflow: overflow, Progress: r.progress})
@@ -256,7 +267,7 @@ func (r *Restorer) download(ctx context.Context, o order) (object.NodeID, error)
 	if err != nil {
 		return 0, err
 	}
-	r.warn(o, out.Warnings)
+	r.warn(o, append(later.Warnings, out.Warnings...))
 	return out.Node, nil
 }
 
@@ -274,7 +285,7 @@ func (r *Restorer) progress(done, all int64) {
 
 // choose makes the next start use the prepared store. REQUIRES: r.steps is held.
 func (r *Restorer) choose() error {
-	if err := r.o.Standby.Choose(); err != nil {
+	if err := r.o.Choose(); err != nil {
 		return err
 	}
 	r.update(func(l *adminapi.NodeRestore) { l.Stage = adminapi.RestoreSwitching })

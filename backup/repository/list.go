@@ -10,10 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/objectstore"
 )
 
-// Latest is the name by which Find returns the newest finished backup.
+// Latest is the name by which Find returns the newest finished backup, if all candidates are of one cluster or its predecessors.
 const Latest = "latest"
 
 // stored is a backup with its keys.
@@ -84,6 +85,7 @@ func (r *Repository) scan(ctx context.Context, now time.Time) ([]*stored, error)
 	slices.SortFunc(all, func(a, b *stored) int {
 		return cmp.Or(a.sortTime().Compare(b.sortTime()), a.Began.Compare(b.Began), cmp.Compare(a.Ref(), b.Ref()))
 	})
+	nameLines(all)
 	return all, nil
 }
 
@@ -146,14 +148,19 @@ func (r *Repository) noteDamage(ctx context.Context, all []*stored, marked map[s
 	})
 }
 
-// Find returns a finished backup. The name may be Latest. It may end with @ and the backup's id or its cluster's name, and must if it
-// is ambiguous.
+// Find returns a finished backup. The name may be Latest. It may end with @ and the backup's id, its cluster's name or its
+// Backup.Line, and must if it is ambiguous.
 func (r *Repository) Find(ctx context.Context, name string) (Backup, error) {
+	return r.FindFor(ctx, name, nil)
+}
+
+// FindFor is Find for a running cluster with some nodes. Latest then does not mean the backup of a copy of that cluster.
+func (r *Repository) FindFor(ctx context.Context, name string, running []object.NodeID) (Backup, error) {
 	all, err := r.scan(ctx, time.Now())
 	if err != nil {
 		return Backup{}, err
 	}
-	s, err := r.find(all, name)
+	s, err := r.find(ctx, all, name, running)
 	switch {
 	case err != nil:
 		return Backup{}, err
@@ -168,11 +175,11 @@ func (r *Repository) Find(ctx context.Context, name string) (Backup, error) {
 // matches reports whether a name for Find can mean the backup.
 func (b Backup) matches(name string) bool {
 	base, qualifier, _ := strings.Cut(name, "@")
-	return (base == Latest || base == b.Name) && (qualifier == "" || qualifier == b.ID || qualifier == b.Cluster)
+	return (base == Latest || base == b.Name) && slices.Contains([]string{"", b.ID, b.Cluster, b.Line}, qualifier)
 }
 
 // find returns the backup of a name. It returns an unfinished backup only if no finished backup has the name.
-func (r *Repository) find(all []*stored, name string) (*stored, error) {
+func (r *Repository) find(ctx context.Context, all []*stored, name string, running []object.NodeID) (*stored, error) {
 	base, _, _ := strings.Cut(name, "@")
 	var finished []*stored
 	var unfinished *stored
@@ -198,9 +205,9 @@ func (r *Repository) find(all []*stored, name string) (*stored, error) {
 		if s.Cluster != newest.Cluster {
 			return nil, fmt.Errorf("%s has backups of several clusters: write %s@%s or %s@%s", r.location, base, s.Cluster, base, newest.Cluster)
 		}
-		if base != Latest {
-			return nil, fmt.Errorf("%s has several backups named %s: write %s or %s", r.location, base, s.Ref(), newest.Ref())
-		}
 	}
-	return newest, nil
+	if base != Latest && len(finished) > 1 {
+		return nil, fmt.Errorf("%s has several backups named %s: write %s or %s", r.location, base, finished[0].Ref(), newest.Ref())
+	}
+	return newest, r.requireSole(ctx, newest.Backup, historiesOf(backupsOf(finished)), running)
 }

@@ -25,6 +25,9 @@ type Policy struct {
 	DryRun    bool          // change nothing
 	// ChosenAt, unless zero, is the time by which Names have expired. The prune fails if the storage's clock contradicts it.
 	ChosenAt time.Time
+	// Owner, unless nil, limits the prune to the Line of this record. There it deletes only automatic backups, and backups whose names differ
+	// from Owner.Name only in digits. Any other selected backup stays, but loses its range.
+	Owner *Backup
 }
 
 // maxClockLead is how far Policy.ChosenAt may be ahead of the storage's clock. S3 allows its clients the same difference.
@@ -68,7 +71,8 @@ func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
 	}
 	if !p.DryRun {
 		r.removeRetired(ctx, plan.markers)
-		err = r.pruneReports(ctx)
+		_, err = r.removeAll(ctx, plan.catalogs, nil)
+		err = errors.Join(err, r.pruneReports(ctx))
 	}
 	return plan.Pruned, cmp.Or(err, plan.refusal)
 }
@@ -123,11 +127,11 @@ func (r *Repository) pruneRecords(ctx context.Context, p Policy, now time.Time, 
 	selected, spared := plan.Deleted, map[string]error{}
 	for err == nil {
 		var retained map[string]error
-		if retained, err = r.removeRecords(ctx, plan.Deleted, own); err != nil || len(retained) == 0 {
+		if retained, err = r.changeRecords(ctx, &plan, own); err != nil || len(retained) == 0 {
 			break
 		}
 		maps.Copy(spared, retained)
-		plan, err = r.planPrune(ctx, Policy{}, now, spared) // the other selected backups are unfinished now
+		plan, err = r.planPrune(ctx, Policy{Owner: p.Owner}, now, spared) // the other selected backups are unfinished now
 	}
 	plan.Deleted = nil
 	for _, b := range selected {
@@ -140,12 +144,15 @@ func (r *Repository) pruneRecords(ctx context.Context, p Policy, now time.Time, 
 	return plan, err
 }
 
-// removeRecords returns the bucket's refusal for each backup that it retains, by Backup.Ref.
-func (r *Repository) removeRecords(ctx context.Context, all []Backup, own *marker) (retained map[string]error, _ error) {
+// changeRecords returns the bucket's refusal for each backup that it retains, by Backup.Ref.
+func (r *Repository) changeRecords(ctx context.Context, plan *prunePlan, own *marker) (retained map[string]error, _ error) {
 	var mu sync.Mutex
 	retained = map[string]error{}
-	err := each(ctx, all, func(ctx context.Context, b Backup) error {
+	err := each(ctx, slices.Concat(plan.Deleted, plan.rangeless), func(ctx context.Context, b Backup) error {
 		err := own.whileHeld(ctx, func(ctx context.Context) error {
+			if slices.ContainsFunc(plan.rangeless, func(kept Backup) bool { return kept.Ref() == b.Ref() }) {
+				return r.writeRecord(ctx, b, finishedName)
+			}
 			return r.removeInOrder(ctx, []string{b.key(finishedName), b.key(begunName)})
 		})
 		if !errors.Is(err, objectstore.ErrRetained) {
@@ -182,6 +189,8 @@ type prunePlan struct {
 	manifests []string         // all keys of Deleted, except the records
 	files     map[string]int64 // sizes, by key
 	marks     []string         // keys
+	rangeless []Backup         // see endRange
+	catalogs  []string         // keys
 	segments  []unusedSegments
 	markers   map[string]pruneMarker // of all prunes
 
@@ -207,7 +216,7 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 	}
 	doomed, named, reaching := p.selects(all, now), map[*stored]bool{}, p.reaching(archives, now)
 	for _, name := range p.Names {
-		s, err := r.find(all, name)
+		s, err := r.find(ctx, all, name, nil)
 		if err != nil {
 			return plan, err
 		}
@@ -216,16 +225,20 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 		}
 		named[s] = true
 	}
-	used := map[string]bool{}
+	used, within := map[string]bool{}, scopeOf(p.Owner, all)
 	for _, s := range all {
 		// Only a prune deletes this record, and no other prune is running.
 		if key := s.key(finishedName); !s.Finished && s.Damage == "" && s.lists(key) && !named[s] {
 			return plan, fmt.Errorf("nothing was deleted, because %s lists %s but does not return it: run the prune again. Name %s to delete that backup",
 				r.location, key, s.Ref())
 		}
-		if doomed[s] && !reaching[s.Ref()] && spared[s.Ref()] == nil || named[s] {
+		selected := doomed[s] && !reaching[s.Ref()] && spared[s.Ref()] == nil || named[s]
+		if selected && within.deletes(s.Backup) {
 			plan.addBackup(s)
 			continue
+		}
+		if selected && within.has(s.Backup) {
+			plan.endRange(s)
 		}
 		plan.Kept = append(plan.Kept, s.Backup)
 		if err := r.addUsed(ctx, s, used); errors.Is(err, ErrDamaged) {
@@ -236,7 +249,11 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 	}
 	for _, a := range archives {
 		plan.addEarliest(a)
-		if err := r.addUnusedSegments(ctx, &plan, a, now); err != nil {
+		if !within.hasArchive(a) {
+			maps.Copy(used, marked) // some may be of its segments
+			continue
+		}
+		if err := errors.Join(r.addUnusedSegments(ctx, &plan, a, now), r.addOldCatalogs(ctx, &plan, a, now)); err != nil {
 			return plan, err
 		}
 		if err := r.addUsedMarks(ctx, &plan, a.Ring, marked, used); err != nil {
@@ -266,7 +283,7 @@ func (p Policy) reaching(archives []*Archive, now time.Time) map[string]bool {
 
 func (plan *prunePlan) addEarliest(a *Archive) {
 	for _, b := range a.Bases {
-		if len(b.Ranges) > 0 && slices.ContainsFunc(plan.Kept, func(kept Backup) bool { return kept.Ref() == b.Ref() }) {
+		if len(b.Ranges) > 0 && slices.ContainsFunc(plan.Kept, func(kept Backup) bool { return kept.Ref() == b.Ref() && kept.Taken == b.Taken }) {
 			plan.Earliest = append(plan.Earliest, Earliest{b.Backup, TimeOf(b.Ranges[0].From)})
 			return
 		}
@@ -276,21 +293,22 @@ func (plan *prunePlan) addEarliest(a *Archive) {
 // selects returns the backups that the policy deletes, apart from its names. all is sorted, oldest first.
 func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
 	doomed := map[*stored]bool{}
-	newer, hasAny, hasWhole := map[string]int{}, map[string]bool{}, map[string]bool{} // by ring
+	newer, hasAny, hasWhole := map[string]int{}, map[string]bool{}, map[string]bool{} // by cluster
 	for _, s := range slices.Backward(all) {
 		if !s.Finished {
 			doomed[s] = !s.Running && s.Damage == "" // a damaged record may be that of a finished backup
 			continue
 		}
+		cluster := s.Line + " " + s.Ring
 		// The last backup stays, and so does the last backup that has all members and no known damage.
 		whole := len(s.Missing) == 0 && s.Damage == ""
-		protected := !hasAny[s.Ring] || whole && !hasWhole[s.Ring]
-		expired := newer[s.Ring] >= p.Keep && (p.OlderThan == 0 || now.Sub(s.Began) > p.OlderThan)
+		protected := !hasAny[cluster] || whole && !hasWhole[cluster]
+		expired := newer[cluster] >= p.Keep && (p.OlderThan == 0 || now.Sub(s.Began) > p.OlderThan)
 		doomed[s] = (p.Keep > 0 || p.OlderThan > 0) && expired && !protected && !s.busy
 		if !s.Extra {
-			newer[s.Ring]++
+			newer[cluster]++
 		}
-		hasAny[s.Ring], hasWhole[s.Ring] = true, hasWhole[s.Ring] || whole
+		hasAny[cluster], hasWhole[cluster] = true, hasWhole[cluster] || whole
 	}
 	return doomed
 }

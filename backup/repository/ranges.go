@@ -142,6 +142,7 @@ func (r *Repository) Archives(ctx context.Context, backups []Backup) ([]*Archive
 		return nil, err
 	}
 	all, _, err := r.archives(ctx, backups)
+	all = apart(all, backups)
 	for _, a := range all {
 		gaps, err := r.gaps(ctx, a, marked)
 		if err != nil {
@@ -166,6 +167,8 @@ type Query struct {
 	At      time.Time // zero: the latest restorable time
 	Name    string    // of the base, as for Find. With Latest or no name, the base is the newest backup before the time
 	Cluster string    // without a Name, other clusters count only if no backup has this cluster.name
+	// Running is as for FindFor.
+	Running []object.NodeID
 }
 
 // FindAt returns the base and the point of a restore. It lists no segments, which can take minutes: Segments finds a gap.
@@ -186,6 +189,7 @@ func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error)
 	if err != nil {
 		return Backup{}, Point{}, err
 	}
+	archives = apart(archives, backups)
 	var found []Base
 	for _, a := range archives {
 		if b, ok := a.baseFor(q.At); ok {
@@ -198,12 +202,17 @@ func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error)
 	b := slices.MaxFunc(found, func(a, b Base) int { return a.end.Time().Compare(b.end.Time()) })
 	for _, other := range found {
 		succeeded := other.Cluster == b.Cluster && other.end.Time().Before(TimeOf(b.Taken.To)) // as after a restore
-		if other.Ring != b.Ring && (!succeeded || !q.At.IsZero()) {
+		if other.Ref() != b.Ref() && (!succeeded || !q.At.IsZero()) {
 			return Backup{}, Point{}, fmt.Errorf("%s has that time of several clusters: also name a backup, such as %s of the cluster %s, or %s of the cluster %s",
 				r.location, other.Ref(), other.Cluster, b.Ref(), b.Cluster)
 		}
 	}
-	a := archives[slices.IndexFunc(archives, func(a *Archive) bool { return a.Ring == b.Ring })]
+	if err := r.requireSole(ctx, b.Backup, q.namesakes(b.Backup, backups), q.Running); err != nil {
+		return Backup{}, Point{}, err
+	}
+	a := archives[slices.IndexFunc(archives, func(a *Archive) bool {
+		return slices.ContainsFunc(a.Bases, func(base Base) bool { return base.Ref() == b.Ref() })
+	})]
 	b, err = a.outsideFlush(b, q.At.IsZero())
 	if q.At.IsZero() {
 		b.end.Warnings = append(b.end.Warnings, a.recentFlush(b.end)...)

@@ -30,6 +30,10 @@ type Backup struct {
 	// Extra says that the cluster has needed the backup outside any schedule. A lasting fault can cause many such backups.
 	Extra bool `json:"extra,omitempty"`
 
+	// Manual says that a command has asked for the backup. Release 0.8 writes neither it nor Lineage.
+	Manual  bool    `json:"manual,omitempty"`
+	Lineage Lineage `json:"lineage,omitzero"`
+
 	PublicKeys []string `json:"public_keys,omitempty"` // that encrypt it, sorted; Begin sets them
 
 	// SortsAs replaces Began in the order of the backups, if an earlier backup has a later time. Begin sets it.
@@ -39,6 +43,7 @@ type Backup struct {
 
 	Finished bool   `json:"-"` // all of Members are in the repository
 	Running  bool   `json:"-"` // it is unfinished, and a member was at work a moment ago
+	Line     string `json:"-"` // the id of a node that stands for its Line; empty without a readable record
 	Damage   string `json:"-"` // the damage that is known without reading the files; empty: none
 }
 

@@ -25,6 +25,8 @@ type Backup struct {
 	Finished, Running bool
 	Partial           bool // it lacks a member
 	Damaged           bool
+	// Settled says that the backup stays for ever, and keeps none of the archive. So it has nothing left that could expire.
+	Settled bool
 }
 
 func (b Backup) usable() bool { return b.Finished && !b.Damaged }
@@ -32,18 +34,17 @@ func (b Backup) whole() bool  { return b.usable() && !b.Partial }
 
 // View is the state of a cluster and its repository.
 type View struct {
-	Now      time.Time
-	Ring     string
-	Backups  []Backup             // with the cluster's name, oldest first
-	Reported map[string]time.Time // by ring: the last upload of a report
-	Stalled  bool                 // no range takes the cluster's new writes
-	AllUp    bool                 // no member is down
+	Now     time.Time
+	Ring    string
+	Backups []Backup // of the cluster and of the clusters that it has replaced, oldest first
+	Stalled bool     // no range takes the cluster's new writes
+	AllUp   bool     // no member is down
 }
 
-// newest returns the index of a ring's newest backup that passes a test; -1 if there is none.
-func (v View) newest(ring string, test func(Backup) bool) int {
+// newest returns the index of the newest backup that passes a test; -1 if there is none.
+func (v View) newest(test func(Backup) bool) int {
 	for i, b := range slices.Backward(v.Backups) {
-		if b.Ring == ring && test(b) {
+		if test(b) {
 			return i
 		}
 	}
@@ -70,7 +71,7 @@ func (s Settings) Due(v View) Reason {
 	if !s.Continuous && s.Every == 0 {
 		return NotDue
 	}
-	i := v.newest(v.Ring, Backup.usable)
+	i := v.newest(func(b Backup) bool { return b.Ring == v.Ring && b.usable() })
 	if i < 0 {
 		return First
 	}
@@ -99,25 +100,14 @@ func (s Settings) Expired(v View) (refs []string, prune bool) {
 	}
 	start := v.Now.Add(-s.Keep)
 	old := func(b Backup) bool { return !b.Taken.After(start) }
-	oldWhole := func(b Backup) bool { return old(b) && b.whole() }
-	base, spare := v.newest(v.Ring, func(b Backup) bool { return old(b) && b.usable() }), v.newest(v.Ring, oldWhole)
-	horizon := -1 // the newest old and whole backup of any ring
-	for i, b := range v.Backups {
-		if oldWhole(b) {
-			horizon = i
-		}
-	}
+	base := v.newest(func(b Backup) bool { return old(b) && b.usable() })
+	spare := v.newest(func(b Backup) bool { return old(b) && b.whole() })
 	for i, b := range v.Backups {
 		switch {
 		case !b.Finished: // every prune deletes the leftovers of failed backups
 			prune = prune || !b.Running && !b.Damaged
-		case !old(b):
-		case b.Ring == v.Ring:
-			if spare >= 0 && i < base && i != spare {
-				refs = append(refs, b.Ref)
-			}
-		case v.newest(b.Ring, func(b Backup) bool { return b.Finished }) < horizon && v.Reported[b.Ring].Before(start):
-			refs = append(refs, b.Ref) // a former cluster expires as a whole, because a running namesake must keep its backups
+		case old(b) && spare >= 0 && i < base && i != spare && !b.Settled:
+			refs = append(refs, b.Ref)
 		}
 	}
 	return refs, prune || len(refs) > 0

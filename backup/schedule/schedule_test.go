@@ -10,14 +10,16 @@ import (
 
 func hour(h int) time.Time { return time.Date(2027, 1, 1, h, 0, 0, 0, time.UTC) }
 
-// viewAt reads backups such as "a10 b20p": a ring, an hour, and p (partial), d (damaged), u (unfinished) or r (running). The cluster is b.
+// viewAt reads backups such as "a10 b20p": a ring, an hour, and p (partial), d (damaged), u (unfinished), r (running) or s (settled).
+// The cluster is b, and has replaced the other rings.
 func viewAt(now int, backups string) View {
-	v := View{Now: hour(now), Ring: "b", Reported: map[string]time.Time{}}
+	v := View{Now: hour(now), Ring: "b"}
 	for word := range strings.FieldsSeq(backups) {
-		h, _ := strconv.Atoi(strings.TrimRight(word[1:], "pdur"))
+		h, _ := strconv.Atoi(strings.TrimRight(word[1:], "pdurs"))
 		is := func(marks string) bool { return strings.ContainsAny(word[1:], marks) }
 		v.Backups = append(v.Backups, Backup{
 			Ref: word, Ring: word[:1], Began: hour(h), Taken: hour(h), Finished: !is("ur"), Running: is("r"), Partial: is("p"), Damaged: is("d"),
+			Settled: is("s"),
 		})
 	}
 	return v
@@ -61,27 +63,23 @@ func TestExpired(t *testing.T) {
 	keep := Settings{Keep: 50 * time.Hour}
 	for _, c := range []struct {
 		name, backups string
-		reported      int // by the ring a
 		want          string
 		prune         bool
 	}{
-		{"the base of the oldest time stays", "b10 b20 b40 b60", 0, "b10 b20", true},
-		{"the last backup stays", "b10", 0, "", false},
-		{"a whole backup stays beside a partial base", "b10 b20 b30p b40p b60", 0, "b10 b30p", true},
-		{"a damaged backup is no base", "b10 b20 b40d", 0, "b10", true},
-		{"no whole backup", "b10p b20p", 0, "", false},
-		{"a new cluster leaves a lost cluster alone", "a10 a20 b99", 21, "", false},
-		{"a former cluster has recent times", "a10 a20 b60", 59, "", false},
-		{"a former cluster has aged out", "a10 a20 b40", 39, "a10 a20", true},
-		{"two restores", "a10 c20 b60", 19, "a10", true},
-		{"a namesake uploads", "a10 b40", 100, "", false},
-		{"a namesake backs up", "a10 b40 a90", 0, "", false},
-		{"a wrong clock", "b9000 b20 b40", 0, "b20", true},
-		{"a leftover", "b60 b70u", 0, "", true},
-		{"a running backup", "b60 b99r", 0, "", false},
+		{"the base of the oldest time stays", "b10 b20 b40 b60", "b10 b20", true},
+		{"the last backup stays", "b10", "", false},
+		{"a whole backup stays beside a partial base", "b10 b20 b30p b40p b60", "b10 b30p", true},
+		{"a damaged backup is no base", "b10 b20 b40d", "b10", true},
+		{"no whole backup", "b10p b20p", "", false},
+		{"a replaced cluster has the oldest time", "a10 a20 b60", "a10", true},
+		{"a replaced cluster has aged out", "a10 a20 b40", "a10 a20", true},
+		{"two restores", "a10 c20 b60", "a10", true},
+		{"a manual backup expires once", "b10s b20 b40", "b20", true},
+		{"a wrong clock", "b9000 b20 b40", "b20", true},
+		{"a leftover", "b60 b70u", "", true},
+		{"a running backup", "b60 b99r", "", false},
 	} {
 		v := viewAt(100, c.backups)
-		v.Reported["a"] = hour(c.reported)
 		if refs, prune := keep.Expired(v); strings.Join(refs, " ") != c.want || prune != c.prune {
 			t.Errorf("%s: %q, %t", c.name, refs, prune)
 		}
@@ -94,7 +92,8 @@ func TestExpired(t *testing.T) {
 func TestBackupsLevelOffAcrossRestores(t *testing.T) {
 	s, v := Settings{Continuous: true, Every: 6 * time.Hour, Keep: 48 * time.Hour}, viewAt(0, "")
 	for h := range 2000 {
-		if v.Now, v.Reported[v.Ring] = hour(h), hour(h); h%170 == 0 || h%190 == 0 {
+		v.Now = hour(h)
+		if h%170 == 0 || h%190 == 0 {
 			v.Ring = strconv.Itoa(h)
 		}
 		if s.Due(v) != NotDue {

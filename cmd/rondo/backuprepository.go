@@ -162,6 +162,7 @@ func verifiedError(v *repository.Verified) error {
 func newBackupPrune(p cli.Process) *cobra.Command {
 	o := &repositoryFlags{p: p}
 	var policy repository.Policy
+	like := ""
 	cmd := &cobra.Command{
 		Use:   "prune [location [name...]]",
 		Short: "Delete old backups, and the files that no backup needs",
@@ -171,7 +172,10 @@ only if you name it. With a continuous backup, --older-than keeps every time wit
 restorable, so it also keeps the newest backup before that age.
 
 Every prune also deletes unfinished backups that are no longer running, and the files that no
-remaining backup needs. It is safe to run during a backup.`,
+remaining backup needs. It is safe to run during a backup.
+
+Without --like, a prune covers all backups of all clusters in the repository. So in a job that makes
+a backup and then prunes, give --like the name of that backup.`,
 		Example: "  rondo backup prune s3://backups/rondo --keep 7 --older-than 30d\n  rondo backup prune /mnt/backups/rondo monday --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("keep") && policy.Keep < 1 {
@@ -182,6 +186,13 @@ remaining backup needs. It is safe to run during a backup.`,
 				return err
 			}
 			policy.Names = args[min(1, len(args)):]
+			if cmd.Flags().Changed("like") {
+				owner, err := repo.Find(cmd.Context(), like)
+				if err != nil {
+					return err
+				}
+				policy.Owner = &owner
+			}
 			done, err := pruneInTurn(cmd.Context(), repo, policy, p.Err)
 			if err != nil {
 				return err
@@ -197,6 +208,7 @@ remaining backup needs. It is safe to run during a backup.`,
 		}
 		return nil
 	})
+	cmd.Flags().StringVar(&like, "like", "", "delete only backups of this `backup`'s cluster: the automatic backups, and the backups whose names differ from it only in digits")
 	cmd.Flags().BoolVar(&policy.DryRun, "dry-run", false, "show the result, and delete nothing")
 	return o.bind(cmd)
 }

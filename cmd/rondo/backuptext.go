@@ -24,6 +24,7 @@ type backupRow struct {
 	Began   time.Time   `json:"began"`
 	Cluster string      `json:"cluster"`
 	Ring    string      `json:"ring"`
+	Line    string      `json:"line"`
 	State   string      `json:"state"`
 	Damage  string      `json:"damage,omitempty"`
 	Bytes   int64       `json:"bytes"`
@@ -55,7 +56,7 @@ type memberRow struct {
 func backupRows(all []repository.Backup) []backupRow {
 	rows := []backupRow{}
 	for _, b := range all {
-		rows = append(rows, backupRow{Name: b.Name, ID: b.ID, Began: b.Began, Cluster: b.Cluster, Ring: b.Ring, State: backupState(b), Damage: b.Damage,
+		rows = append(rows, backupRow{Name: b.Name, ID: b.ID, Began: b.Began, Cluster: b.Cluster, Ring: b.Ring, Line: b.Line, State: backupState(b), Damage: b.Damage,
 			Bytes: b.Bytes(), Members: memberRows(b.Members), Missing: memberRows(b.Missing), PublicKeys: b.PublicKeys})
 	}
 	return rows
@@ -95,13 +96,21 @@ func backupsTable(all []repository.Backup) string {
 		if b.Finished {
 			size = humanize.IBytes(uint64(b.Bytes()))
 		}
-		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%d of %d\t%s\t%s", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), cli.OrDash(b.Cluster),
+		table += fmt.Sprintf("\n%s\t%s\t%s\t%s\t%d of %d\t%s\t%s", b.Name, b.ID, b.Began.UTC().Format(time.DateTime), clusterText(b, all),
 			len(b.Members), len(b.Members)+len(b.Missing), size, backupState(b))
 		for _, key := range b.PublicKeys {
 			table += fmt.Sprintf("\t%.12s...", key)
 		}
 	}
 	return cli.Aligned(table + "\n")
+}
+
+// clusterText adds the line to the name of a backup's cluster, if another cluster among all has that name too.
+func clusterText(b repository.Backup, all []repository.Backup) string {
+	if slices.ContainsFunc(all, func(other repository.Backup) bool { return other.Cluster == b.Cluster && other.Line != b.Line }) {
+		return b.Cluster + "/" + b.Line
+	}
+	return cli.OrDash(b.Cluster)
 }
 
 func readingText(h object.HLC) string { return moment.Format(repository.TimeOf(h)) }

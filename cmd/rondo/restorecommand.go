@@ -110,6 +110,14 @@ func (part backupPart) restore(cmd *cobra.Command, cfg conf.Config, r backup.Res
 	if r.To, err = checkRestore(b.Name, m, cfg, r.To); err != nil {
 		return err
 	}
+	later, err := repo.LaterCatalog(cmd.Context(), b, nil)
+	if err != nil {
+		return err
+	}
+	r.Later = later.Records
+	if _, err := io.WriteString(cmd.OutOrStdout(), cli.RestoreWarnings(later.Warnings)); err != nil {
+		return err
+	}
 	if err := backup.Unstage(cfg.Dir); err != nil {
 		return err
 	}

@@ -137,8 +137,10 @@ data:
         if curl -fs -m 5 "http://$node/$check" >/dev/null; then break 2; fi
       done
     done
-    rondo admin backup --addr "$node"
-    if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP"; fi
+    # Another cluster may back up to the same repository in the same second.
+    name=cron-$(date -u +%Y%m%dT%H%M%SZ)-$(tr -dc 0-9 </dev/urandom | head -c 6)
+    rondo admin backup "$name" --addr "$node"
+    if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP" --like "$name"; fi
 ---
 # The hooks read their own pod, and the controller's decisions in the StatefulSet.
 apiVersion: rbac.authorization.k8s.io/v1

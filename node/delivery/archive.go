@@ -17,6 +17,7 @@ import (
 
 	"github.com/rondokv/rondo/backup/archive"
 	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
@@ -32,6 +33,8 @@ type ArchiveOptions struct {
 	Site     Site
 	// Cluster returns repository.Backup.Ring, and whether this node only waits to leave. It must not block.
 	Cluster func() (ring string, leaving bool)
+	// Catalog returns the node's users, settings and functions. It must not block.
+	Catalog func() *catalog.Snapshot
 }
 
 const (
@@ -62,17 +65,6 @@ type savedReport struct {
 	Site     Site
 }
 
-// Site tells a node from its copy in a staging cluster, which has both another address and another gossip key.
-type Site struct {
-	Addr string
-	Keys []string // fingerprints; none for a node without a key
-}
-
-func (s Site) copies(original Site) bool {
-	shares := len(original.Keys) == 0 || slices.ContainsFunc(s.Keys, func(k string) bool { return slices.Contains(original.Keys, k) })
-	return original.Addr != "" && s.Addr != original.Addr && !shares
-}
-
 // loadReport has no Report unless the store has a report of this node for a repository. Without it, the node begins a new period.
 func loadReport(store *engine.Store, o ArchiveOptions) (savedReport, error) {
 	b, err := store.LoadState(archiveState)
@@ -86,10 +78,6 @@ func loadReport(store *engine.Store, o ArchiveOptions) (savedReport, error) {
 	}
 	if saved.Location != o.Location { // the period must not go on if the node returns to that repository
 		return savedReport{}, store.SaveState(archiveState, nil)
-	}
-	if o.Site.copies(saved.Site) {
-		return savedReport{}, errors.New("setting backup.to: this node has a new address and a new gossip-key, so it seems to be a copy, and " +
-			"would damage the original's continuous backup. Remove backup.to, or name another repository. If it is the original, add its former key to gossip-key")
 	}
 	return saved, nil
 }
@@ -127,6 +115,7 @@ type Archive struct {
 
 	opened    *repository.Repository // repo, for callers that must not wait for an upload
 	uploaded  *archive.Report        // the latest report in the repository, which does not change; nil until this life has uploaded one
+	cataloged *catalog.Snapshot      // the latest catalog that this life has uploaded for the cluster of uploaded
 	recovered int                    // how often an upload has succeeded after a failure
 	news      archive.News
 	ring      *ring.Ring // of the next two fields
@@ -137,6 +126,9 @@ type Archive struct {
 // NewArchive resumes the records of a starting node. REQUIRES: the node stores no write yet.
 func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Archive, error) {
 	saved, err := loadReport(store, o)
+	if err == nil {
+		err = checkSite(store, o, saved)
+	}
 	report := saved.Report
 	id, _, _ := store.Identity()
 	a := &Archive{options: o, box: box, resumed: report != nil, ceiling: store.Ceiling(), wake: make(chan struct{}, 1), report: archive.NewReport("", id)}
@@ -329,7 +321,7 @@ func (a *Archive) runWhileOn(ctx context.Context) {
 // idle reports whether a new report would only add times at which nothing has happened.
 func (a *Archive) idle() bool {
 	_, leaving := a.options.Cluster()
-	if leaving || a.box.Archive.Stats().Records > 0 {
+	if leaving || a.box.Archive.Stats().Records > 0 || a.owedCatalog(a.current().Ring) != nil {
 		return false
 	}
 	a.mu.Lock()
@@ -458,11 +450,18 @@ func (a *Archive) publish(ctx context.Context) error {
 
 // putReportLocked uploads a saved report. REQUIRES: uploading is locked, and the repository is open.
 func (a *Archive) putReportLocked(ctx context.Context, report *archive.Report) error {
+	records := a.owedCatalog(report.Ring)
+	if records != nil { // first, so that a restorable time has all earlier revocations
+		if err := a.repo.PutCatalog(ctx, report, a.Now(), records); err != nil {
+			return err
+		}
+	}
 	if err := a.reporter.Put(ctx, report); err != nil {
 		return err
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.cataloged = cmp.Or(records, a.cataloged)
 	if a.uploaded != nil && !slices.Equal(a.uploaded.Lost, report.Lost) {
 		a.news.Changed = max(a.news.Changed+1, a.Now())
 	}
@@ -472,6 +471,17 @@ func (a *Archive) putReportLocked(ctx context.Context, report *archive.Report) e
 	a.opened, a.uploaded, a.published = a.repo, report, max(a.published, report.Until())
 	a.box.SetRetired(report.Retired)
 	return nil
+}
+
+// owedCatalog returns the catalog if this life has not uploaded it for a cluster, and otherwise nil.
+func (a *Archive) owedCatalog(cluster string) *catalog.Snapshot {
+	records, finished := a.options.Catalog(), a.Core.UpgradeFinished()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !finished || records == a.cataloged && a.uploaded.Ring == cluster {
+		return nil
+	}
+	return records
 }
 
 // ErrRival is the failure of a standalone node whose continuous backup another process writes.

@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/backup/archive"
 	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -26,10 +27,11 @@ type uploader struct {
 	node    Node
 	id      object.NodeID
 	seconds atomic.Int64
+	catalog *catalog.Catalog
 }
 
 func newUploader(t *testing.T, location string) *uploader {
-	u := &uploader{t: t}
+	u := &uploader{t: t, catalog: catalog.New(catalog.Options{})}
 	store, err := engine.Open(t.TempDir(), engine.Options{})
 	u.must(err)
 	t.Cleanup(func() { u.must(store.Close()) })
@@ -57,7 +59,9 @@ func (u *uploader) must(err error) {
 // open begins a new life of the archive.
 func (u *uploader) open(location string) {
 	var err error
-	u.Archive, err = NewArchive(u.node.Store, outbox.New(u.id, 0), ArchiveOptions{Location: location, Cluster: func() (string, bool) { return "ring", false }})
+	u.Archive, err = NewArchive(u.node.Store, outbox.New(u.id, 0), ArchiveOptions{
+		Location: location, Cluster: func() (string, bool) { return "ring", false }, Catalog: u.catalog.Snapshot,
+	})
 	u.must(err)
 }
 
@@ -149,6 +153,22 @@ func TestFlushIsReportedWithItsSegment(t *testing.T) {
 	if _, report, err := u.repo.Reporter(t.Context(), "ring", u.id); err != nil || len(report.Flushes) != 1 {
 		t.Errorf("the repository has %+v: %v", report, err)
 	}
+}
+
+func TestCatalogIsUploadedBeforeTheReport(t *testing.T) {
+	u := newUploader(t, t.TempDir())
+	copies := func(want int) {
+		t.Helper()
+		u.tick()
+		u.must(u.publish(t.Context()))
+		if got, _ := filepath.Glob(filepath.Join(u.options.Location, "catalogs", "*", "*")); len(got) != want {
+			t.Fatalf("the repository has %q; want %d copies", got, want)
+		}
+	}
+	copies(1)
+	u.must(u.catalog.Import(catalog.Users, 1, map[string]string{"app": "rotated"}))
+	copies(2)
+	copies(2)
 }
 
 func TestDiscardedRecordsAreNotVouchedFor(t *testing.T) {
@@ -275,7 +295,7 @@ func TestCopyBesideItsOriginalUploadsNothing(t *testing.T) {
 	snapshot, err := original.Store.LoadState(archiveState)
 	original.must(err)
 	startCopy := func() *uploader {
-		c := &uploader{t: t, node: original.node, id: original.id}
+		c := &uploader{t: t, node: original.node, id: original.id, catalog: original.catalog}
 		c.must(c.node.Store.SaveState(archiveState, snapshot))
 		c.open(location)
 		c.attach()

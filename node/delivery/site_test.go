@@ -1,6 +1,30 @@
 package delivery
 
-import "testing"
+import (
+	"errors"
+	"testing"
+
+	"github.com/rondokv/rondo/cluster/outbox"
+)
+
+func TestCopyIsRefusedWithoutAContinuousBackup(t *testing.T) {
+	store := newUploader(t, t.TempDir()).node.Store
+	for _, step := range []struct {
+		location string
+		site     Site
+		want     error
+	}{
+		{"/backups", Site{"db1:6379", []string{"old"}}, nil},
+		{"/backups", Site{"stage1:6379", []string{"new"}}, errCopy},
+		{"", Site{"stage1:6379", []string{"new"}}, nil},
+		{"/backups", Site{"stage1:6379", []string{"new"}}, errCopy},
+		{"/staging", Site{"stage1:6379", []string{"new"}}, nil},
+	} {
+		if _, err := NewArchive(store, outbox.New(1, 0), ArchiveOptions{Location: step.location, Site: step.site}); !errors.Is(err, step.want) {
+			t.Errorf("%+v: %v", step, err)
+		}
+	}
+}
 
 func TestOnlyANewAddressWithANewKeyIsACopy(t *testing.T) {
 	original := Site{"db1:6379", []string{"old"}}

@@ -203,5 +203,10 @@ func TestRestoreOfStandaloneNode(t *testing.T) {
 	s.do("+OK", "CONFIG", "SET", "requirepass", password)
 	s.adminRestore(0, "latest", "--replace").expect(1, "needs the node's requirepass")
 	s.adminRestore(0, "latest", "--replace", "--password", password).expect(0)
-	s.servesMonday() // without the password, which the backup does not have
+	s.do("-NOAUTH", "GET", "when") // although the backup has no password
+	c := harness.Dial(t, s.nodes[0].Forward)
+	if got := c.Do("AUTH", password) + c.Do("GET", "when"); !strings.Contains(got, "before") {
+		t.Errorf("after the restore: %q", got)
+	}
+	s.noDownloads()
 }

@@ -189,9 +189,10 @@ func TestRestoreNeverSurprises(t *testing.T) {
 	entry = entry[slices.Index(entry, "k"):]
 	stamp := entry[slices.Index(entry, "stamp")+1]
 	a.awaitRange(from, instant())
-	restore("--at", stamp, "--dry-run").expect(0, "changes the setting feed.db from 15 to off", "unchanged")
+	restore("--at", stamp, "--dry-run").expect(0, "unchanged")
 	a.do("mistake", "GET", "k")
-	restore("--at", stamp).expect(0, "changes the setting feed.db from 15 to off")
+	restore("--at", stamp).expect(0)
+	a.do("15", "CONFIG", "GET", "feed.db")
 	a.do("old", "GET", "k")
 
 	a.do("+OK", "SET", "k", "new")

@@ -80,9 +80,11 @@ func exposeToPods(t *testing.T, endpoint string) string {
 	return proxy.URL
 }
 
-// checkBackupJob checks that the job makes a backup, and prunes the previous backup.
+// checkBackupJob checks that the job makes a backup, and prunes the previous job's backup, but no manual backup.
 func checkBackupJob(s *scenario, name string) {
-	s.step("%s", adminCommand("backup previous"))
+	const previous = "cron-20200101T030000Z-000000"
+	s.step("%s", adminCommand("backup "+name))
+	s.step("%s", adminCommand("backup "+previous))
 	s.step("kubectl create job %s --from cronjob/rondo-backup", name)
 	s.await("the job has succeeded", func() error {
 		var job struct {
@@ -98,7 +100,7 @@ func checkBackupJob(s *scenario, name string) {
 		Backups []struct{ Name, State string }
 	}
 	harness.Must(s.t, json.Unmarshal([]byte(s.run("kubectl exec rondo-0 -- rondo backup list --json")), &list))
-	if b := list.Backups; len(b) != 1 || b[0].Name == "previous" || b[0].State != "finished" {
-		s.t.Fatalf("the repository has %v, want only the job's backup", b)
+	if b := list.Backups; len(b) < 2 || b[len(b)-2].Name != name || b[len(b)-1].Name == previous || b[len(b)-1].State != "finished" {
+		s.t.Fatalf("the repository has %v, want the manual backup and then the job's backup", b)
 	}
 }

@@ -32,8 +32,9 @@ node. The name "latest" stands for the newest backup. With --at, the continuous 
 restored to that time, and no name is needed.
 
 Each node downloads its part beside its present data. When all nodes are ready, they restart
-on the restored data. The backup's users and cluster-wide settings apply too, and the
-command first names those that change. With --dry-run it stops there.
+on the restored data. The cluster keeps the users, settings and functions that its own commands
+have set or deleted, and takes all others from the backup. The command first names these
+changes. With --dry-run it stops there.
 If the command fails or is interrupted before that, the cluster is unchanged.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -89,7 +89,7 @@ backup:
   credentialsSecret: ""
   # When to make a backup. Empty: only on demand.
   schedule: "0 3 * * *"
-  # After a successful scheduled backup, all but this many backups are deleted. 0 keeps all backups.
+  # After a successful scheduled backup, this cluster's scheduled and automatic backups are deleted, except the newest so many. 0 keeps all backups.
   keep: 14
   # Encrypts the backups to these keys of rondo backup keygen.
   publicKeys: []

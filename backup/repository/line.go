@@ -1,0 +1,264 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rondokv/rondo/backup/archive"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// Lineage is what a cluster knows of its past. See docs/design/backup.md#the-identity-of-a-cluster.
+type Lineage struct {
+	// Nodes are the members at the cluster's first backup, and the members of each running cluster that a restore has replaced by it.
+	Nodes []object.NodeID `json:"nodes,omitempty"`
+	// Restored is the time of the cluster's last restore; zero if there was none, or if release 0.8 ran it.
+	Restored time.Time `json:"restored,omitzero"`
+}
+
+// maxLineageNodes limits Lineage.Nodes. Beyond it the oldest ids are dropped, which can only keep a backup from expiring.
+const maxLineageNodes = 512
+
+// With returns the lineage with more nodes.
+func (l Lineage) With(nodes []object.NodeID) Lineage {
+	more := slices.DeleteFunc(slices.Sorted(slices.Values(nodes)), func(id object.NodeID) bool { return slices.Contains(l.Nodes, id) })
+	all := slices.Concat(l.Nodes, more)
+	l.Nodes = all[max(len(all)-maxLineageNodes, 0):]
+	return l
+}
+
+// Nodes returns the ids that tie a backup to its line.
+func (b Backup) Nodes() []object.NodeID {
+	nodes := slices.Clone(b.Lineage.Nodes)
+	for _, m := range slices.Concat(b.Members, b.Missing) {
+		nodes = append(nodes, m.Node)
+	}
+	return nodes
+}
+
+// AutomaticName returns the name of an automatic backup that begins at a time.
+func AutomaticName(now time.Time) string { return "auto-" + now.UTC().Format("20060102T150405Z") }
+
+var automaticName = regexp.MustCompile(`^auto-[0-9]{8}T[0-9]{6}Z$`)
+
+// Automatic reports whether a cluster has made the backup by itself. A record of release 0.8 shows that only by its name.
+func (b Backup) Automatic() bool { return !b.Manual && automaticName.MatchString(b.Name) }
+
+// Line is the identity of a cluster, and of the clusters that it has replaced: the ids of their nodes. A node id is random, and no restore
+// repeats it. Neither the name nor the id of a cluster would serve, because clusters with equal settings have both in common.
+type Line map[object.NodeID]bool
+
+// LineOf returns the line of a backup. Two backups are of one line if they have a node in common, or if other backups link them that way.
+func LineOf(b Backup, all []Backup) Line {
+	groups := make([][]object.NodeID, len(all))
+	for i := range all {
+		groups[i] = all[i].Nodes()
+	}
+	return linked(b.Nodes(), groups)
+}
+
+// linked returns some nodes, and the nodes of all groups that overlap with them, also through other groups. It takes over groups.
+func linked(nodes []object.NodeID, groups [][]object.NodeID) Line {
+	l := Line{}
+	add := func(group []object.NodeID) {
+		for _, id := range group {
+			l[id] = true
+		}
+	}
+	add(nodes)
+	for before := 0; before != len(groups); {
+		before = len(groups)
+		groups = slices.DeleteFunc(groups, func(group []object.NodeID) bool {
+			overlaps := l.overlaps(group)
+			if overlaps {
+				add(group)
+			}
+			return overlaps
+		})
+		slices.Reverse(groups) // a chain of backups takes two passes, from whichever end it begins
+	}
+	return l
+}
+
+func (l Line) overlaps(nodes []object.NodeID) bool {
+	return slices.ContainsFunc(nodes, func(id object.NodeID) bool { return l[id] })
+}
+
+// Has reports whether a backup is of the line. A backup without a readable record is of no line.
+func (l Line) Has(b Backup) bool { return l.overlaps(b.Nodes()) }
+
+// nameLines sets Backup.Line. all is sorted, oldest first.
+func nameLines(all []*stored) {
+	backups := backupsOf(all)
+	for _, newest := range slices.Backward(all) {
+		if newest.Line != "" || len(newest.Members) == 0 {
+			continue
+		}
+		line, name := LineOf(newest.Backup, backups), hexID(newest.Lineage.With(newest.Nodes()).Nodes[0])
+		for _, s := range all {
+			if line.Has(s.Backup) {
+				s.Line = name
+			}
+		}
+	}
+}
+
+// reportedNodes returns the ids that tie a report to its line.
+func reportedNodes(report *archive.Report) []object.NodeID {
+	nodes := []object.NodeID{report.Node}
+	for id := range report.Members {
+		nodes = append(nodes, id)
+	}
+	return nodes
+}
+
+// apart divides each archive that several clusters with one id have written. A cluster that is founded again with the settings of a lost
+// cluster gets that cluster's id, and its writes must not continue the lost cluster's backups.
+func apart(archives []*Archive, backups []Backup) (all []*Archive) {
+	for _, joint := range archives {
+		for rest := slices.Clone(joint.reports); len(rest) > 0; {
+			var groups [][]object.NodeID
+			for _, report := range rest {
+				groups = append(groups, reportedNodes(report))
+			}
+			line := linked(groups[0], groups)
+			ofLine := func(report *archive.Report) bool { return line[report.Node] }
+			reports := slices.DeleteFunc(slices.Clone(rest), func(report *archive.Report) bool { return !ofLine(report) })
+			rest = slices.DeleteFunc(rest, ofLine)
+			if len(reports) == len(joint.reports) {
+				all = append(all, joint)
+				break
+			}
+			a := &Archive{Ring: joint.Ring, Reported: joint.Reported, Live: joint.Live, reports: reports, timeline: archive.NewTimeline(reports)}
+			for _, b := range backups {
+				if line.Has(b) {
+					a.add(b)
+				}
+			}
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// history is the finished backups of one line.
+type history struct{ first, last Backup }
+
+// historiesOf returns the lines of some backups, which are sorted oldest first.
+func historiesOf(backups []Backup) (all []history) {
+	for _, b := range backups {
+		switch i := slices.IndexFunc(all, func(h history) bool { return h.last.Line == b.Line }); {
+		case !b.Finished:
+		case i < 0:
+			all = append(all, history{b, b})
+		default:
+			all[i].last = b
+		}
+	}
+	return all
+}
+
+// namesakes returns the lines that have the name of a backup's cluster, and had begun by the time of the query. A line counts although it
+// lacks that time: the operator may mean a lost cluster, whose range has ended a little earlier than the operator thinks.
+func (q Query) namesakes(b Backup, all []Backup) []history {
+	return slices.DeleteFunc(historiesOf(all), func(h history) bool {
+		return h.last.Line != b.Line && (h.last.Cluster != b.Cluster || !q.At.IsZero() && h.first.Began.After(q.At))
+	})
+}
+
+// requireSole fails unless the line of a backup is the only one of some lines that Latest can mean. Each other line must have been
+// continued by a restore. running has the nodes of the cluster that asks, if any: that cluster has not ended.
+func (r *Repository) requireSole(ctx context.Context, chosen Backup, lines []history, running []object.NodeID) error {
+	if len(lines) < 2 {
+		return nil
+	}
+	asker := linked(running, nil)
+	var open []history
+	for _, h := range lines {
+		ended, err := r.isContinued(ctx, h, lines)
+		if err != nil {
+			return err
+		}
+		if !ended || h.last.Line == chosen.Line || asker.Has(h.last) {
+			open = append(open, h)
+		}
+	}
+	if len(open) == 1 {
+		return nil
+	}
+	var choices strings.Builder
+	for _, h := range open {
+		b := h.last
+		fmt.Fprintf(&choices, "\n%s@%s  the cluster %s at %s, whose newest backup is %s, made at %s", Latest, b.Line, b.Cluster, b.Members[0].Client,
+			b.Name, b.Began.UTC().Format(time.RFC3339))
+		if asker.Has(b) {
+			choices.WriteString(" (this cluster)")
+		}
+	}
+	return fmt.Errorf("%s has backups of several clusters. Name a backup, or write one of these names:%s", r.location, &choices)
+}
+
+// isContinued reports whether one of some lines was restored from the data of a line, and has outlived all its signs of life.
+func (r *Repository) isContinued(ctx context.Context, h history, lines []history) (bool, error) {
+	for _, next := range lines {
+		since := next.last.Lineage.Restored
+		if since.IsZero() {
+			since = next.first.Began
+		}
+		if next.last.Line == h.last.Line || !h.last.Began.Before(since) {
+			continue
+		}
+		descends, err := r.descends(ctx, next.last, h.last)
+		if err != nil {
+			return false, err
+		}
+		if !descends {
+			continue
+		}
+		if reported, err := r.lastReport(ctx, h.last); err != nil || reported.Before(since) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// descends reports whether the cluster of a backup was restored, and has the data of another backup's cluster. A restore keeps the secret of
+// the keys' hashes, so the manifests show this for the backups of every release. A damaged manifest proves nothing.
+func (r *Repository) descends(ctx context.Context, b, from Backup) (bool, error) {
+	source, err := r.Manifest(ctx, from, from.Members[0].Node)
+	for i := 0; i < len(b.Members) && err == nil; i++ {
+		m, failure := r.Manifest(ctx, b, b.Members[i].Node)
+		if err = failure; err != nil || m.Secret != source.Secret {
+			break
+		}
+		// Founders derive the secret from their settings. A node that has joined later does not know of the restore.
+		if d, err := m.Document(); err == nil && (d == nil || d.Restored) || !b.Lineage.Restored.IsZero() {
+			return true, nil
+		}
+	}
+	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrKey) {
+		err = nil
+	}
+	return false, err
+}
+
+// lastReport returns when a node of a backup last wrote its report, by the storage's clock.
+func (r *Repository) lastReport(ctx context.Context, b Backup) (last time.Time, _ error) {
+	nodes, err := r.listReports(ctx, reportsDir+"/"+ringDir(b.Ring))
+	for _, k := range nodes {
+		if !slices.ContainsFunc(b.Nodes(), func(id object.NodeID) bool { return k.prefix == reportPrefix(b.Ring, id) }) {
+			continue
+		}
+		for _, e := range slices.Concat(k.generations, k.fixed) {
+			if e.Modified.After(last) {
+				last = e.Modified
+			}
+		}
+	}
+	return last, err
+}
