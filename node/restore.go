@@ -96,7 +96,6 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 			}
 			return n.core, n.connected.Load()
 		},
-		Continuous: func() bool { return n.settings.current().BackupContinuous },
 		Obstacle: func() error {
 			if n.peerCerts != nil && peer.HasID(n.peerCerts.config(time.Now()).Certificates[0].Leaf) {
 				return errors.New("the certificate in peer-tls names the node's id, which a restore changes. Use certificates from rondo cert")

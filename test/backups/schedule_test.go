@@ -202,7 +202,7 @@ func TestRestoreNeverSurprises(t *testing.T) {
 	a.do("+OK", "CONFIG", "SET", "backup.continuous", "no")
 	a.do("+OK", "SET", "k", "unprotected")
 	asked := time.Now()
-	restore("--at", "now").expect(1, "may have newer writes", "backup.continuous is off", "give --at 2")
+	restore("--at", "now").expect(1, "may have newer writes", "backup.continuous is on", "give --at 2")
 	if waited := time.Since(asked); waited > 20*time.Second {
 		t.Errorf("the refusal took %v", waited)
 	}
