@@ -113,6 +113,8 @@ type BackupStatus struct {
 	Name    string       `json:"name"`
 	Nodes   []NodeBackup `json:"nodes"`
 	Missing []NodeBackup `json:"missing,omitempty"` // members that do not answer; with a repository, members that are not in the backup
+	// Unpaused says why the backup may contain a part of a transaction. Only the reply that begins the backup has it.
+	Unpaused string `json:"unpaused,omitempty"`
 
 	// Only for a backup to a repository.
 	To       string `json:"to,omitempty"`

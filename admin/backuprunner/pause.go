@@ -71,17 +71,20 @@ func (r *Runner) leadBackup(name string) (adminapi.BackupStatus, error) {
 
 // leadSteps makes all members begin the backup of req. It pauses transactions if p, the answer to a probe, shows that all live members can
 // take part. Otherwise each member runs barriers.
-func (r *Runner) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (_ adminapi.BackupStatus, err error) {
+func (r *Runner) leadSteps(req adminapi.BackupRequest, p adminapi.BackupStatus) (begun adminapi.BackupStatus, err error) {
 	name, down := req.Name, p.Missing
 	m := r.ringMember()
-	if why := cmp.Or(stepError(&p, stepProbe, down), majorityError(m, &p)); why != nil || len(p.Nodes) == 1 {
-		if why != nil {
-			r.node.Log.Warn("the backup does not pause transactions, and may contain a part of one", "reason", why)
-		}
-		return r.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Begin: true})
+	why := cmp.Or(stepError(&p, stepProbe, down), majorityError(m, &p))
+	pauses := why == nil && len(p.Nodes) > 1
+	if pauses && majorityError(m, closedAsMissing(&p)) != nil { // the pause still protects the other partitions
+		why = errors.New("nodes cannot open some partitions")
 	}
-	if majorityError(m, closedAsMissing(&p)) != nil { // the pause still protects the other partitions
-		r.node.Log.Warn("the backup may contain a part of a transaction, because nodes cannot open some partitions", "next", "run rondo status")
+	if why != nil {
+		r.node.Log.Warn("the backup may contain a part of a transaction", "reason", why)
+		defer func() { begun.Unpaused = why.Error() }()
+	}
+	if !pauses {
+		return r.askBackup(adminapi.BackupRequest{Name: name, ID: req.ID, Begin: true})
 	}
 	finish, began := adminapi.BackupRequest{Name: name, ID: req.ID, Step: stepFinish}, time.Now()
 	for _, step := range []string{stepPause, stepQuiet, stepCopy, stepResume} {

@@ -385,4 +385,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 524f0387ccf587df
+# Checksum: 9f2e95e49d17dc49

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/cmd/rondo/help"
 )
@@ -39,4 +41,16 @@ func fileOf(t *testing.T, name, text string) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+func TestABackupThatMayHaveAPartOfATransactionFails(t *testing.T) {
+	for reply, fails := range map[string]bool{
+		`{"nodes": [{"stage": "done"}]}`:                            false,
+		`{"nodes": [{"stage": "done"}], "unpaused": "no majority"}`: true,
+	} {
+		o := &adminFlags{addr: answering(t, http.StatusOK, reply), p: cli.Process{Out: io.Discard}}
+		if err := o.backUp(t.Context(), adminapi.BackupRequest{}); (err != nil) != fails {
+			t.Errorf("%s: %v", reply, err)
+		}
+	}
 }

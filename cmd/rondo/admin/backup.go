@@ -52,11 +52,22 @@ them: overwritten data uses disk space until then.`,
 
 // backUp starts a backup, and follows it to its end.
 func (o *adminFlags) backUp(ctx context.Context, req adminapi.BackupRequest) error {
-	name := req.Name
 	p, body, err := decode[adminapi.BackupStatus](o.client().Post(ctx, "/admin/backup", req))
-	if err == nil && p.ID != "" {
-		return o.followUpload(ctx, p, body)
+	switch {
+	case err != nil:
+	case p.ID != "":
+		err = o.followUpload(ctx, p, body)
+	default:
+		err = o.followLocal(ctx, req.Name, p, body)
 	}
+	if err == nil && p.Unpaused != "" {
+		return fmt.Errorf("the backup can be restored, but may contain a part of a transaction: %s. Run rondo status, and make another backup", p.Unpaused)
+	}
+	return err
+}
+
+// followLocal follows a backup into the data directories to its end. p and body are the reply that began it.
+func (o *adminFlags) followLocal(ctx context.Context, name string, p *adminapi.BackupStatus, body []byte) (err error) {
 	for err == nil {
 		text, running := backupProgress(p)
 		if !running {
