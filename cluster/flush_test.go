@@ -45,7 +45,6 @@ func testFlushSkipsEmptyPartitions(t *testing.T) {
 // flush returns how many tombstones a flush has raised.
 func (b *bench) flush(db int) (raised int) {
 	b.t.Helper()
-	synctest.Wait() // a partition that is busy in the background counts as occupied
 	before := b.tombstones()
 	if err := b.node.Flush(keyspace.All, db, quorum.Choice{}); err != nil {
 		b.t.Error(err)
@@ -94,6 +93,7 @@ func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {
 				b.set(db, "a", "v", 0)
 				b.set(db, "ab", "v", time.Hour)
 			}
+			synctest.Wait() // a partition that is busy in the background counts as occupied
 			if got, times := b.flush(step.db), notified.Swap(0); got != step.tombstones || times != 1 {
 				t.Errorf("%v: %d tombstones, %d notifications", step, got, times)
 			}
