@@ -372,6 +372,12 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
+// AdminAddr returns the setting admin as Resolve does, but checks no other setting.
+func (c Config) AdminAddr() (string, error) {
+	a, err := c.addresses()
+	return a.admin, err
+}
+
 // Resolve replaces every "auto", except those of DiskLimits, and every derived address by its value on
 // machine m. Listen with port 0 gives every derived address port 0.
 func (c Config) Resolve(m Machine) (Config, error) {

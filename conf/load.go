@@ -65,6 +65,15 @@ func BindSome(flags *pflag.FlagSet, wanted func(Setting) bool) {
 // winning, and validates them. An empty file means the one that --config or
 // RONDO_CONFIG names, if any; flags may be nil.
 func Load(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
+	l, err := Read(flags, file, env)
+	if err != nil {
+		return l, err
+	}
+	return l, l.Validate()
+}
+
+// Read is Load, but checks each value only by itself. A tool needs that, because it does not see the flags and variables of the node.
+func Read(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 	var errs []error
 	fromEnv, strays := readEnv(env)
 	file = chooseFile(flags, file, env)
@@ -96,12 +105,6 @@ func Load(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 		l.sources[name] = SourceCache
 	}
 	errs = append(errs, l.strays(strays)...)
-	if len(errs) == 0 {
-		// Each value is fine alone; this finds those that do not go together.
-		if err := l.Validate(); err != nil {
-			errs = append(errs, err)
-		}
-	}
 	return l, errors.Join(errs...)
 }
 

@@ -31,8 +31,6 @@ const configState = "config-fingerprints"
 type fingerprints struct {
 	Salt string            `json:"salt"`
 	Sums map[string]string `json:"sums"` // by the keys of configValues
-	// Removals says that Sums records removed users. Release 0.8 has kept the last sum of such a user for ever.
-	Removals bool `json:"removals,omitempty"`
 }
 
 func (f fingerprints) of(v configValue) string {
@@ -74,23 +72,25 @@ func newConfigEdits(cfg conf.Config, o settingsOptions, state []byte, save func(
 	for key, v := range e.atStart {
 		_, overridden := v.override(e.seen)
 		switch {
-		case first, key == requirePassKey && e.known.Sums[key] == "", e.isEditLocked(key, v) && (!overridden || e.predatesUserLocked(v)):
+		case first, key == requirePassKey && e.known.Sums[key] == "":
 			e.known.Sums[key] = e.known.of(v)
-		case e.isEditLocked(key, v):
+		case o.restarted || !e.isEditLocked(key, v):
+		case overridden && e.concernsRecordLocked(key, v):
 			e.pending[key] = v
+		default:
+			e.known.Sums[key] = e.known.of(v)
 		}
 	}
 	if cfg.RecoverAccess { // neither a temporary password nor the return to the usual one is an edit
 		delete(e.known.Sums, requirePassKey)
 	}
-	e.known.Removals = true
 	e.next = maps.Clone(e.pending)
 	e.saveLocked(state)
 	o.records.Watch(e.follow)
 	return e, nil
 }
 
-// valuesLocked is configValues, with the removals of the users that an earlier configuration had.
+// valuesLocked is configValues, and says of each present or former user whether it has an entry.
 func (e *configEdits) valuesLocked(cfg conf.Config, given func(setting string) bool) (map[string]configValue, error) {
 	values, err := configValues(cfg, given)
 	if err != nil {
@@ -99,20 +99,26 @@ func (e *configEdits) valuesLocked(cfg conf.Config, given func(setting string) b
 	if e.cfg.RecoverAccess {
 		delete(values, requirePassKey)
 	}
-	lost := cfg.File == "" && cfg.RequirePass == "" && cfg.Users == ""
-	for key := range e.known.Sums {
-		if v, ok := removalOf(key); ok && values[key].user == nil {
-			v.implied = lost
-			values[key] = v
+	// A start by hand may lack the service's variables.
+	incomplete := e.cfg.RecoverAccess || cfg.File == "" && !given("users")
+	for _, key := range slices.Concat(slices.Collect(maps.Keys(values)), slices.Collect(maps.Keys(e.known.Sums))) {
+		if name, ok := userOfPasswordsKey(key); ok {
+			v := entryOf(name, values[key].user)
+			v.implied = incomplete
+			values[v.key()] = v
 		}
 	}
 	return values, nil
 }
 
-// predatesUserLocked reports whether a value is a removal that release 0.8 has ignored, and a command has created the present user.
-func (e *configEdits) predatesUserLocked(v configValue) bool {
+// concernsRecordLocked reports whether an edit changes the record that overrides it. An entry that returns changes nothing by itself.
+// An entry that was removed under release 0.8 does not delete a namesake that a command has created.
+func (e *configEdits) concernsRecordLocked(key string, v configValue) bool {
+	if v.part.name != entryPart {
+		return true
+	}
 	u, _ := acl.Recorded(e.seen, v.record)
-	return v.removed && !e.known.Removals && u != nil && !u.FromConfiguration()
+	return v.removed && (e.known.Sums[key] != "" || u != nil && u.FromConfiguration())
 }
 
 func (e *configEdits) isEditLocked(key string, v configValue) bool {

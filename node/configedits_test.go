@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -25,9 +26,21 @@ type configuredNode struct {
 	settings  *settings
 	users     *acl.Users
 	publisher editPublisher
+	loaded    conf.Loaded
+	restarted bool
 }
 
-func (n *configuredNode) start(t *testing.T, env []string) error {
+func (n *configuredNode) start(t *testing.T, env []string) (err error) {
+	n.restarted = false
+	file := n.file
+	if slices.Contains(env, "NO_FILE=1") {
+		file = ""
+	}
+	n.loaded, err = conf.Load(nil, file, env)
+	return errors.Join(err, n.open(t))
+}
+
+func (n *configuredNode) open(t *testing.T) error {
 	n.publisher.close()
 	save := func(name string, state []byte) error {
 		if n.diskFull.Load() {
@@ -37,11 +50,11 @@ func (n *configuredNode) start(t *testing.T, env []string) error {
 		return nil
 	}
 	records := catalog.New(catalog.Options{Save: func(stored []byte) error { return save(catalogState, stored) }})
-	l, badFile := conf.Load(nil, n.file, env)
+	l := n.loaded
 	own, badUsers := usersOf(l.Config)
-	err := errors.Join(badFile, badUsers, records.Load(n.disk[catalogState]))
+	err := errors.Join(badUsers, records.Load(n.disk[catalogState]))
 	n.settings = newSettings(l.Config, settingsOptions{
-		log: slog.New(slog.DiscardHandler), level: new(slog.LevelVar), records: records, ring: new(members), source: l.Source,
+		log: slog.New(slog.DiscardHandler), level: new(slog.LevelVar), records: records, ring: new(members), source: l.Source, restarted: n.restarted,
 	})
 	err = errors.Join(err, n.settings.trackEdits(func(name string) ([]byte, error) { return n.disk[name], nil }, save))
 	n.publisher.start(t.Context(), n.settings)
@@ -71,7 +84,10 @@ func (n *configuredNode) step(t *testing.T, verb, rest string) (err error) {
 	case "upgrade":
 		delete(n.disk, configState)
 	case "as-0.8":
-		n.disk[configState] = bytes.Replace(n.disk[configState], []byte(`,"removals":true`), nil, 1)
+		n.disk[configState] = bytes.ReplaceAll(n.disk[configState], []byte(" "+entryPart), []byte(" unknown"))
+	case "restore": // the node starts again with the settings of its process
+		n.restarted = true
+		err = n.open(t)
 	case "fail":
 		n.diskFull.Store(true)
 	case "recover":
@@ -158,6 +174,12 @@ func TestLaterOfConfigurationAndCommandWins(t *testing.T) {
 		"removal that 0.8 ignored":       user + "setuser app +del; as-0.8; " + noUser + "start; refuses app a",
 		"namesake from 0.8":              user + "deluser app; setuser app on >b; as-0.8; " + noUser + "start; start; accepts app b",
 		"removal during a recovery":      user + "setuser app +del; " + noUser + "start RONDO_RECOVER_ACCESS=yes; start; refuses app a",
+		"start without the file":         user + "setuser app >b <a; start NO_FILE=1 RONDO_REQUIREPASS=x; accepts app b; start; accepts app b; refuses app a",
+		"entry that returns":             user + "setuser app >b <a; " + noUser + "start; " + user + "refuses app a; refuses app b",
+		"second removal":                 user + noUser + "start; " + user + "setuser app +del; " + noUser + "start; refuses app a",
+		"restore after a rewrite":        password + "rewrite; restore; accepts default b; refuses default a; start; accepts default b",
+		"restore after a deletion":       user + newPass + "deluser app; setuser app on >d; restore; refuses app a; accepts app d",
+		"restore before an edit counts":  password + "file requirepass: c; restore; start; accepts default c",
 		"imported password":              "file " + imported + "a; start; accepts default a; file " + imported + "b; start; accepts default b; refuses default a",
 		"imported password in a record":  "file " + imported + "b; start; setuser default >a >c; start; accepts default c; refuses default a",
 		"return to an imported password": "file " + imported + "b; start; set requirepass a; start; accepts default a; refuses default b",

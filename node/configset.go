@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -214,11 +215,10 @@ type configValue struct {
 	// lost its file must not reset the cluster.
 	implied bool
 
-	row  conf.Setting // of a setting
-	user *acl.User    // nil for a setting
-	part userPart
-	// removed means that the user's entry is gone. That is an edit of its passwords, so only a later password overtakes it.
-	removed bool
+	row     conf.Setting // of a setting
+	user    *acl.User    // nil for a setting
+	part    userPart
+	removed bool // the part is entryPart, and the entry is gone
 }
 
 // userPart is a part of a user that is edited by itself. So new rules in the file do not bring back a password that a command has removed.
@@ -230,6 +230,7 @@ type userPart struct {
 
 const (
 	passwordsPart = "passwords"
+	entryPart     = "entry"
 	// requirePassKey is the key of the default user's passwords among the configValues.
 	requirePassKey = acl.PasswordRecord + " " + passwordsPart
 )
@@ -275,7 +276,7 @@ func configValues(cfg conf.Config, given func(setting string) bool) (map[string]
 			} else if u.Name == acl.DefaultUser {
 				v.implied = !listsDefault
 			}
-			values[v.record+" "+part.name] = v
+			values[v.key()] = v
 		}
 	}
 	return values, nil
@@ -290,13 +291,24 @@ func withPassword(u *acl.User, password string) *acl.User {
 	return u
 }
 
-// removalOf returns the value that stands for the absence of a key of configValues. Only a user's absence has a value: a missing
-// setting or requirepass is no edit.
-func removalOf(key string) (v configValue, ok bool) {
+// userOfPasswordsKey returns the name of a user other than the default user, if a key of configValues is that of its passwords.
+func userOfPasswordsKey(key string) (name string, ok bool) {
 	record, ofPasswords := strings.CutSuffix(key, " "+passwordsPart)
 	name, ofUser := strings.CutPrefix(record, acl.UserRecord)
-	return configValue{record: record, text: "removed", user: &acl.User{Name: name}, part: userParts()[0], removed: true}, ofUser && ofPasswords
+	return name, ofUser && ofPasswords
 }
+
+// entryOf returns the value that says whether a user has an entry. listed is nil if it has none. Only a command that changes the
+// passwords overtakes a removal.
+func entryOf(name string, listed *acl.User) configValue {
+	part := userPart{entryPart, userParts()[0].text, func(_, _ *acl.User) {}}
+	return configValue{
+		record: acl.UserRecord + name, text: strconv.FormatBool(listed != nil), user: cmp.Or(listed, &acl.User{Name: name}), part: part, removed: listed == nil,
+	}
+}
+
+// key returns the key of a part of a user among the configValues.
+func (v configValue) key() string { return v.record + " " + v.part.name }
 
 // override returns what commands have made of the value, and whether they have touched its record.
 func (v configValue) override(seen *catalog.Snapshot) (text string, found bool) {

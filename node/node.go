@@ -63,6 +63,8 @@ type Options struct {
 	Source func(setting string) string
 	// Reload returns the settings that the next start would get. It may be nil.
 	Reload func() (conf.Config, error)
+	// restarted says that an earlier node of this process has started with the same settings, which may be out of date.
+	restarted bool
 	// Embedded says that the process belongs to another program, and goes on after the node has stopped.
 	Embedded bool
 	// Host replaces the machine's network, disk and clocks. It may be nil.
@@ -175,7 +177,7 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if n.catalog, err = n.openCatalog(); err != nil {
 		return nil, err
 	}
-	n.settings = newSettings(cfg, settingsOptions{log: n.log, level: o.LogLevel, records: n.catalog, ring: n, source: o.Source})
+	n.settings = newSettings(cfg, settingsOptions{log: n.log, level: o.LogLevel, records: n.catalog, ring: n, source: o.Source, restarted: o.restarted})
 	n.settings.clientCerts = clientCerts
 	err = n.settings.trackEdits(n.store.LoadState, n.saveNow)
 	if err != nil {

@@ -39,6 +39,7 @@ func Run(ctx context.Context, cfg conf.Config, o Options, ready func(*Node)) err
 		switch {
 		case errors.Is(err, ErrRestored):
 			restored = time.Now()
+			o.restarted = true
 		case errors.Is(err, member.ErrServes) && time.Since(restored) < switchPatience:
 			o.Log.Warn("a node has not switched to the restored data yet: starting again")
 			_ = stdx.Sleep(ctx, switchRetry)

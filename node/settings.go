@@ -49,6 +49,8 @@ type settingsOptions struct {
 	records *catalog.Catalog
 	ring    ringView
 	source  func(name string) string // as conf.Loaded.Source
+	// restarted is Options.restarted. The configuration then has no edit.
+	restarted bool
 }
 
 // ringView says whether the cluster is ready for a change.

@@ -20,7 +20,7 @@ type row struct {
 	free bool
 	// prepares: the command may change how later commands on keys run, or who gets their messages. See execution.
 	prepares bool
-	// reveals: the reply or its pushes can name keys, although no category of the command says so.
+	// reveals: the reply or its pushes can name keys or secrets, although no category of the command says so.
 	reveals bool
 	// changesScripts: the command may change the code that EVALSHA or FCALL runs.
 	changesScripts bool
@@ -128,9 +128,9 @@ func containerRows() []row {
 		{name: "acl|deluser", run: aclDelUser, prepares: true},
 		{name: "acl|dryrun", run: aclDryRun},
 		{name: "acl|genpass", run: aclGenPass},
-		{name: "acl|getuser", run: aclGetUser},
+		{name: "acl|getuser", run: aclGetUser, reveals: true},
 		{name: "acl|help", run: helpCommand},
-		{name: "acl|list", run: aclList},
+		{name: "acl|list", run: aclList, reveals: true},
 		{name: "acl|load", refused: whyACLFile},
 		{name: "acl|log", run: aclLog, reveals: true},
 		{name: "acl|save", refused: whyACLFile},
@@ -196,7 +196,7 @@ func containerRows() []row {
 		{name: "command|info", run: commandInfo},
 		{name: "command|list", run: commandList},
 
-		{name: "config|get", run: configGet},
+		{name: "config|get", run: configGet, reveals: true},
 		{name: "config|help", run: helpCommand},
 		{name: "config|resetstat", run: configResetStat},
 		{name: "config|rewrite", run: configRewrite},

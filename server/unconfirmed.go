@@ -11,7 +11,7 @@ import (
 // A node that has reached no majority since its start may have missed the revocation of a user. It keeps its data from the users whose
 // configured levels need a majority anyway. See docs/design/access.md#a-node-without-a-majority.
 
-// touchesData reports whether a command can show or change keys, messages or functions.
+// touchesData reports whether a command can show or change keys, messages or functions, or can show a secret.
 func (e *entry) touchesData() bool {
 	const data = resp.CatKeyspace | resp.CatRead | resp.CatWrite | resp.CatPubSub | resp.CatScripting
 	return e.cmd.Categories&data != 0 || e.levels || e.reveals

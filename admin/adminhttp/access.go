@@ -20,7 +20,7 @@ type privilege struct {
 }
 
 const (
-	ownerAdvice     = "run the command on the node's machine with sudo, or with --config and the node's file"
+	ownerAdvice     = "run the command on the node's machine with --config and the node's file, or with sudo and without --addr"
 	loginAdvice     = "give --password or RONDO_REQUIREPASS, and --user to log in as another user. Or " + ownerAdvice
 	loginText       = "this admin command needs the node's requirepass or a user's password: " + loginAdvice
 	unconfirmedText = "this node has reached no majority since its start, so its users may be out of date: " + ownerAdvice

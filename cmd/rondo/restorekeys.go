@@ -81,7 +81,7 @@ func (r *keyRestore) chooseOwnNode(cmd *cobra.Command) (err error) {
 	switch {
 	case r.p.GivesAny(cmd, "to", "addr"):
 	case r.p.GivesAny(cmd, "config"):
-		l, err = conf.Load(cmd.Flags(), "", r.p.Env)
+		l, err = conf.Read(cmd.Flags(), "", r.p.Env)
 	case !r.isLocal() && !r.p.NamesAnotherCluster(cmd):
 		l, err = r.p.NodeSettings(nil)
 	}

@@ -61,6 +61,8 @@ func parseFlags(args []string) (o options, err error) {
 	f.StringVar(&o.admin.Set, "statefulset", "", "the name of the StatefulSet")
 	f.StringVar(&o.admin.PasswordFile, "password-file", "", "the file with the nodes' requirepass")
 	f.StringVar(&o.admin.CAFile, "cacert", "", "the authority of the admin ports' certificate; turns TLS on")
+	f.StringVar(&o.admin.CertFile, "cert", "", "a client certificate for the admin ports")
+	f.StringVar(&o.admin.KeyFile, "key", "", "the private key of --cert")
 	f.DurationVar(&o.policy.DNSCache, "dns-cache", 30*time.Second, "how long clients can get a pod's previous address from DNS")
 	_ = f.Parse(args) // it exits on an error
 	switch {

@@ -66,6 +66,7 @@ data:
     done
     # USER_0 is a JSON object without a password. The hash of USER_0_PASSWORD completes it, and needs no quoting.
     i=0 users='' user='' password=''
+    export RONDO_USERS="[]" # so that the removal of the last user counts
     while eval "user=\${USER_$i:-}" && [ -n "$user" ]; do
       eval "password=\${USER_${i}_PASSWORD:?is empty: put the password into the Secret}"
       users="$users${users:+,}${user%?},\"hash\":\"$(printf %s "$password" | sha256sum | cut -c 1-64)\"}"
@@ -139,7 +140,9 @@ data:
     done
     # Another cluster may back up to the same repository in the same second.
     name=cron-$(date -u +%Y%m%dT%H%M%SZ)-$(tr -dc 0-9 </dev/urandom | head -c 6)
-    rondo admin backup "$name" --addr "$node"
+    tls=/etc/rondo/client-tls
+    if [ -e $tls/tls.key ]; then set -- --cert $tls/tls.crt --key $tls/tls.key; fi
+    rondo admin backup "$name" --addr "$node" "$@"
     if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP" --like "$name"; fi
 ---
 # The hooks read their own pod, and the controller's decisions in the StatefulSet.
@@ -385,4 +388,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 9f2e95e49d17dc49
+# Checksum: ebecdd792e612e2c

@@ -37,7 +37,7 @@ func TestANodeThatMayHaveMissedARevocation(t *testing.T) {
 		expectReply(c, app, "OK", "CONSISTENCY ONE")
 		for _, command := range []string{
 			"GET card", "AT ONE GET card", "SET card 0", "MGET page:1 card", "SCAN 0", "SORT page:1 GET card*", "EVAL return 1 page:1",
-			"SUBSCRIBE news", "MONITOR", "SLOWLOG GET", "SYNC", "CLUSTER GETKEYSINSLOT 1 1",
+			"SUBSCRIBE news", "MONITOR", "SLOWLOG GET", "SYNC", "CLUSTER GETKEYSINSLOT 1 1", "ACL LIST", "CONFIG GET gossip-key",
 		} {
 			expectReply(c, app, "UNAVAILABLE this node has reached no majority", command)
 		}

@@ -119,7 +119,7 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
 		c := adminapi.Client{Addr: o.p.Variable(conf.AddrEnv), Trust: adminapi.Trust{CAFile: o.p.Variable(conf.CACertEnv)}}
 		if file != "" {
-			l, err := conf.Load(nil, file, o.p.Env)
+			l, err := conf.Read(nil, file, o.p.Env)
 			if err == nil {
 				c, err = clientOfNode(l.Config, c.Trust.CAFile)
 			}
@@ -151,7 +151,7 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 }
 
 // withURLLogin moves the user and the password out of a client's URL, so that no message shows them.
-// An ACL user in the URL is only the fallback: scripts pass their application's URL, whose user may lack the rights that they have without it.
+// An ACL user in the URL is only the fallback: scripts pass their application's URL, whose user may lack the rights that they have with their own password.
 func withURLLogin(c adminapi.Client) adminapi.Client {
 	scheme, rest, isURL := strings.Cut(c.Addr, "://")
 	at := strings.LastIndexByte(rest, '@')
@@ -183,13 +183,13 @@ func unescapeIfValid(text string) string {
 
 // clientOfNode returns a client for the node with these settings. It trusts caFile if the node has TLS and no ca.crt.
 func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
-	cfg, err := cfg.Resolve(conf.Machine{})
+	admin, err := cfg.AdminAddr()
 	if err != nil {
 		return adminapi.Client{}, err
 	}
-	host, port, err := net.SplitHostPort(cfg.Admin)
+	host, port, err := net.SplitHostPort(admin)
 	if err != nil || port == "0" {
-		return adminapi.Client{}, fmt.Errorf("%s has no fixed admin port: setting admin is %s", cfg.File, cfg.Admin)
+		return adminapi.Client{}, fmt.Errorf("%s has no fixed admin port: setting admin is %s", cfg.File, admin)
 	}
 	c := adminapi.Client{Addr: net.JoinHostPort(cli.ReachableHost(cfg, host), port), Password: cfg.RequirePass, Dir: cfg.Dir}
 	if cfg.TLSCert == "" {
@@ -210,5 +210,5 @@ func localClient(p cli.Process) (adminapi.Client, error) {
 	case l.File != "":
 		return clientOfNode(l.Config, "")
 	}
-	return adminapi.Client{}, nil
+	return adminapi.Client{Dir: p.Variable("RONDO_DIR")}, nil // as in the image
 }

@@ -16,6 +16,10 @@ func TestTheNodeFileNamesTheNode(t *testing.T) {
 	if c, err := localClient(p); err != nil || c.Addr != "127.0.0.1:2" || c.Password != "secret" || c.Dir != dir {
 		t.Errorf("%+v, %v", c, err)
 	}
+	p.NodeFile = fileOf(t, "rondo.yml", "listen: 10.0.0.1:6379\njoin: 10.0.0.2:6379") // the service has gossip-key in a variable
+	if c, err := localClient(p); err != nil || c.Addr != "10.0.0.1:18379" {
+		t.Errorf("a part of the settings: %+v, %v", c, err)
+	}
 	for _, text := range []string{"admin: off", "no-such-setting: 1"} {
 		if c, err := localClient(cli.Process{NodeFile: fileOf(t, "rondo.yml", text)}); err == nil {
 			t.Errorf("with %q, the command asks %q", text, c.Addr)

@@ -51,23 +51,23 @@ func (p Process) NodeSettings(cmd *cobra.Command) (conf.Loaded, error) {
 	}
 	_ = f.Close() // it was not written
 	if cmd == nil {
-		return conf.Load(nil, p.NodeFile, p.Env)
+		return conf.Read(nil, p.NodeFile, p.Env)
 	}
-	return conf.Load(cmd.Flags(), p.NodeFile, p.Env)
+	return conf.Read(cmd.Flags(), p.NodeFile, p.Env)
 }
 
 // LocationSettings returns the settings of a command that reads a repository or a tier. named says that an argument names the location.
 // The node's file counts only if nothing else names a location or a file, so that its credentials go to no other place.
 func (p Process) LocationSettings(cmd *cobra.Command, named bool) (conf.Loaded, error) {
 	if named || p.NamesAnotherCluster(cmd) {
-		return conf.Load(cmd.Flags(), "", p.Env)
+		return conf.Read(cmd.Flags(), "", p.Env)
 	}
 	return p.NodeSettings(cmd)
 }
 
 // ClientURL returns the URL of the cluster port of the node with these settings.
 func ClientURL(cfg conf.Config) string {
-	host, port, _ := net.SplitHostPort(cfg.Listen) // conf.Load has checked it
+	host, port, _ := net.SplitHostPort(cfg.Listen) // conf.Read has checked it
 	host = ReachableHost(cfg, host)
 	if cfg.TLSCert == "" {
 		return "redis://" + net.JoinHostPort(host, port)

@@ -29,6 +29,8 @@ type Client struct {
 	Port         string
 	PasswordFile string
 	CAFile       string // empty: no TLS
+	// CertFile and KeyFile are a certificate for nodes that demand one; empty: none.
+	CertFile, KeyFile string
 
 	DialTimeout    time.Duration
 	RequestTimeout time.Duration // includes the dial
@@ -104,6 +106,13 @@ func (c Client) tlsConfig(pod decide.Pod) (*tls.Config, error) {
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: decide.PodName(c.Set, pod.Ordinal) + "." + c.Domain}
 	if !config.RootCAs.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("%s holds no certificate in PEM", c.CAFile)
+	}
+	if c.CertFile != "" {
+		pair, err := tls.LoadX509KeyPair(c.CertFile, c.KeyFile)
+		if err != nil {
+			return nil, err
+		}
+		config.Certificates = []tls.Certificate{pair}
 	}
 	return config, nil
 }

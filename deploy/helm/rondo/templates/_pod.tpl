@@ -83,3 +83,9 @@ securityContext:
 {{ toYaml . }}
 {{- end }}
 {{- end }}
+
+{{- /* The volume of a pod that calls the admin port. Where clients need a certificate, it shows that of the client ports. */}}
+{{- define "rondo.adminTLS" -}}
+{name: client-tls, secret: {secretName: {{ include "rondo.clientSecret" . }}, items: [{key: ca.crt, path: ca.crt}
+{{- if .Values.tls.clients.mutual }}, {key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key, mode: 0440}{{ end }}]}}
+{{- end }}

@@ -39,6 +39,6 @@ spec:
           volumes:
           {{- include "rondo.volumes" . | nindent 10 }}
           {{- if .Values.tls.clients.enabled }}
-          - {name: client-tls, secret: {secretName: {{ include "rondo.clientSecret" . }}, items: [{key: ca.crt, path: ca.crt}]}}
+          - {{ include "rondo.adminTLS" . }}
           {{- end }}
 {{- end }}

@@ -25,7 +25,7 @@ spec:
   - {{ $name }}.{{ .Release.Namespace }}.svc
   - {{ $name }}.{{ .Release.Namespace }}.svc.cluster.local
   - "*.{{ $name }}-nodes.{{ .Release.Namespace }}.svc"
-  usages: [digital signature, server auth]
+  usages: [digital signature, server auth{{ if .Values.tls.clients.mutual }}, client auth{{ end }}]
   issuerRef: {{ toJson .Values.tls.issuerRef }}
 {{- end }}
 {{- end }}

@@ -57,6 +57,10 @@ spec:
         {{- if .Values.tls.clients.enabled }}
         - --cacert=/etc/rondo/client-tls/ca.crt
         {{- end }}
+        {{- if .Values.tls.clients.mutual }}
+        - --cert=/etc/rondo/client-tls/tls.crt
+        - --key=/etc/rondo/client-tls/tls.key
+        {{- end }}
         env:
         - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
         resources: {{- (.Values.controller).resources | default (include "rondo.defaults" . | fromYaml).controller.resources | toYaml | nindent 10 }}
@@ -68,6 +72,6 @@ spec:
       volumes:
       - {name: secret, secret: {secretName: {{ include "rondo.secret" . }}, items: [{key: password, path: password}], defaultMode: 0440}}
       {{- if .Values.tls.clients.enabled }}
-      - {name: client-tls, secret: {secretName: {{ include "rondo.clientSecret" . }}, items: [{key: ca.crt, path: ca.crt}]}}
+      - {{ include "rondo.adminTLS" . }}
       {{- end }}
 {{- end }}
