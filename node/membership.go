@@ -50,15 +50,19 @@ func newCharter(cfg conf.Config) founding.Charter {
 
 // openState determines the state of the node among others, from its settings and data directory.
 func openState(cfg conf.Config, n *Node) (*member.State, error) {
+	s := memberSettings(cfg, n)
+	n.host.Gossip(&s)
+	return member.Open(s, n.store)
+}
+
+func memberSettings(cfg conf.Config, n *Node) member.Settings {
 	served, _ := n.store.LoadState(servedState) // a damaged state counts as absent
-	s := member.Settings{
+	return member.Settings{
 		Replace: cfg.Replace, Served: served != nil,
 		Charter: newCharter(cfg), AnyName: cfg.ClusterName == conf.Default().ClusterName, Joins: cfg.JoinList(), Find: findGossip, Dir: cfg.Dir,
 		Rack: cfg.Rack, DC: cfg.DC, Weight: uint32(cfg.Weight), OneSlot: object.DBSetOf(cfg.OneSlotDatabases()...),
 		Gossip: cfg.Gossip, Advertise: cfg.PeerAdvertise, Keys: cfg.GossipKeys(), Logger: n.log,
 	}
-	n.host.Gossip(&s)
-	return member.Open(s, n.store)
 }
 
 // describe returns what people see of the node.

@@ -250,7 +250,8 @@ func (n *Node) openAdmin(cfg conf.Config) {
 	n.backups = backuprunner.New(backuprunner.Options{
 		Log: n.log, Store: n.store, Name: n.description.Name, Advertise: n.advertise, ClusterName: cfg.ClusterName,
 		Standalone: n.state == nil, Membership: n.connected.Load, Serving: n.servingCore, Restoring: n.restorer.Downloading, Lineage: n.lineage,
-		Backup: backup.Taking{Program: n.version, Dir: cfg.Dir},
+		Keyless: cfg.GossipKey == "",
+		Backup:  backup.Taking{Program: n.version, Dir: cfg.Dir},
 		BackedUp: func() {
 			if n.serving.Load() != nil {
 				n.outbox.archive.BackedUp()

@@ -31,15 +31,15 @@ var ErrRestored = errors.New("a backup has been restored")
 
 // Restoring returns what every restore of a node with these settings needs.
 func Restoring(cfg conf.Config) backup.Restoring {
-	// These states are valid only for the node that wrote them.
-	r := backup.Restoring{Dir: cfg.Dir, Forget: []string{servedState, clockState, configState}}
+	// These states are valid only for the node that wrote them. The fingerprints stay: a file that has changed since the backup has edits.
+	r := backup.Restoring{Dir: cfg.Dir, Forget: []string{servedState, clockState}}
 	r.States = map[string][]byte{delivery.GapState: delivery.RestoredGap()}
 	r.CheckRing = func(s *engine.Store, d *founding.Document) ([]string, error) {
 		return checkOwnLevels(cfg, s, d.Document, nil)
 	}
 	r.Adopt = func(s *engine.Store, later *catalog.Snapshot) ([]string, error) {
 		nothing := catalog.New(catalog.Options{}).Snapshot()
-		_, warnings, err := adoption{own: cfg, running: nothing, later: later, lineage: repository.Lineage{Restored: time.Now().UTC()}}.apply(s)
+		_, warnings, err := adoption{own: cfg, running: nothing, later: later}.apply(s)
 		return warnings, err
 	}
 	return r
@@ -77,7 +77,6 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 		n.catalog.Refresh()
 		running := n.catalog.Snapshot()
 		lineage := lineageIn(running).With(n.lineNodes()) // the switch ends the running cluster, so its backups become those of the restored cluster
-		lineage.Restored = time.Now().UTC()
 		return adoption{own: n.settings.own(), running: running, later: later, lineage: lineage}.applyAndCompare(s)
 	}
 	carry := &carrier{standby: n.standby(cfg), store: n.store, log: n.log}
@@ -96,6 +95,7 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 			}
 			return n.core, n.connected.Load()
 		},
+		Continuous: func() bool { return n.settings.current().BackupContinuous },
 		Obstacle: func() error {
 			if n.peerCerts != nil && peer.HasID(n.peerCerts.config(time.Now()).Certificates[0].Leaf) {
 				return errors.New("the certificate in peer-tls names the node's id, which a restore changes. Use certificates from rondo cert")

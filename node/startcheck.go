@@ -6,12 +6,14 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/stdx"
@@ -37,6 +39,8 @@ type startCheck struct {
 	self func() peer.Peer
 	// hasPeers reports whether the ring has other members.
 	hasPeers func() bool
+	// fitsRing refuses settings that contradict the stored ring. It may be nil.
+	fitsRing func(conf.Config) error
 
 	reads stdx.DetachGate
 
@@ -62,6 +66,7 @@ func (n *Node) newStartCheck(cfg conf.Config) *startCheck {
 		m := n.connected.Load()
 		return m != nil && m.Core() != nil && len(m.View().Document.Members) > 1
 	}
+	c.fitsRing = func(next conf.Config) error { return member.CheckSettings(memberSettings(next, n), n.store) }
 	if n.state != nil {
 		id, _, _ := n.store.Identity()
 		c.self = func() peer.Peer { return peer.Peer{ID: id, Addr: n.peerAddr(id)} }
@@ -107,8 +112,14 @@ func (c *startCheck) run() startFault {
 	if err == nil {
 		err = errors.Join(repository.OptionsOf(cfg, nil).CheckKeys(), CheckUsers(cfg))
 	}
+	if err == nil && cfg.UnixSocket != "" {
+		_, err = os.Stat(filepath.Dir(cfg.UnixSocket))
+	}
 	if err == nil && c.hasPeers() {
 		err = cfg.CheckPeers()
+	}
+	if err == nil && c.fitsRing != nil {
+		err = c.fitsRing(cfg)
 	}
 	if err != nil {
 		return startFault{summary: "its settings are unreadable or invalid", reason: err.Error()}

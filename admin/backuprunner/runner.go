@@ -37,6 +37,7 @@ type Options struct {
 	BackupTo    string               // the setting backup.to
 	Storage     repository.Options   // how this node reaches S3
 
+	Keyless    bool                      // the node has no gossip-key
 	Standalone bool                      // the node cannot be joined, and never has a membership
 	Membership func() *member.Membership // returns nil until the node has links
 	Serving    func() *cluster.Node      // returns nil until the node serves clients

@@ -193,12 +193,19 @@ func (s *scheduler) see(own repository.Backup, found []repository.Backup) {
 	s.view.Ring, s.view.Backups, s.shared = own.Ring, nil, false
 	line := repository.LineOf(own, found)
 	for _, b := range found {
-		ofLine := line.Has(b)
+		ofLine := line.Has(b) && (!s.runner.node.Keyless || sharesAddress(b, own))
 		if ofLine {
 			s.view.Backups = append(s.view.Backups, scheduled(b))
 		}
 		s.shared = s.shared || b.Finished && (!ofLine || b.Ring != own.Ring)
 	}
+}
+
+// sharesAddress reports whether two backups have a member's address in common. Without a key, nothing else tells a cluster from a copy of its disks.
+func sharesAddress(a, b repository.Backup) bool {
+	return slices.ContainsFunc(a.Members, func(m repository.Member) bool {
+		return slices.ContainsFunc(b.Members, func(other repository.Member) bool { return m.Client == other.Client })
+	})
 }
 
 func scheduled(b repository.Backup) schedule.Backup {

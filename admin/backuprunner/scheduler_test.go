@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/backup/repository"
 )
 
 func TestMajorityConfirmsKeepBeforeAPrune(t *testing.T) {
@@ -25,6 +26,19 @@ func TestMajorityConfirmsKeepBeforeAPrune(t *testing.T) {
 	} {
 		if got := keepObstacle(&adminapi.BackupStatus{Nodes: c.answers, Missing: make(lines, c.down)}, time.Minute); got != c.want {
 			t.Errorf("%s: %q; want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestACopyWithoutAKeySeesOnlyItsOwnBackups(t *testing.T) {
+	at := func(address string) repository.Backup {
+		return repository.Backup{Finished: true, Members: []repository.Member{{Node: 1, Client: address}}}
+	}
+	for keyless, want := range map[bool]int{true: 1, false: 2} {
+		s := scheduler{runner: &Runner{node: Options{Keyless: keyless}}}
+		s.see(at("staging:6379"), []repository.Backup{at("production:6379"), at("staging:6379")})
+		if len(s.view.Backups) != want {
+			t.Errorf("keyless %t: %d backups", keyless, len(s.view.Backups))
 		}
 	}
 }

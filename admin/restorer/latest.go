@@ -20,7 +20,11 @@ func (r *Restorer) choice(ctx context.Context, req adminapi.RestoreRequest) (sou
 	if hasKeys, err := r.probeKeys(); err != nil || !hasKeys {
 		return s, err
 	}
-	err = moment.AwaitEnd(ctx, asked, adminapi.LatestTimeout, func() (_ time.Time, err error) {
+	patience := adminapi.LatestTimeout
+	if s.Cluster == r.o.Name && !r.o.Continuous() { // nothing will be uploaded
+		patience = 0
+	}
+	err = moment.AwaitEnd(ctx, asked, patience, func() (_ time.Time, err error) {
 		s, err = r.find(ctx, req)
 		return s.point.Time(), err
 	})

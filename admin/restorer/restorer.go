@@ -40,6 +40,8 @@ type Options struct {
 
 	// Serving returns the node's core, and its membership if it has one. The core is nil while the node starts.
 	Serving func() (*cluster.Node, *member.Membership)
+	// Continuous returns the present value of backup.continuous.
+	Continuous func() bool
 	// Obstacle returns why the node could not start with a new id; nil if it could.
 	Obstacle func() error
 	// Choose does the work of Standby.Choose.

@@ -1,8 +1,6 @@
 package repository
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -17,8 +15,6 @@ import (
 type Lineage struct {
 	// Nodes are the members at the cluster's first backup, and the members of each running cluster that a restore has replaced by it.
 	Nodes []object.NodeID `json:"nodes,omitempty"`
-	// Restored is the time of the cluster's last restore; zero if there was none, or if release 0.8 ran it.
-	Restored time.Time `json:"restored,omitzero"`
 }
 
 // maxLineageNodes limits Lineage.Nodes. Beyond it the oldest ids are dropped, which can only keep a backup from expiring.
@@ -171,94 +167,20 @@ func (q Query) namesakes(b Backup, all []Backup) []history {
 	})
 }
 
-// requireSole fails unless the line of a backup is the only one of some lines that Latest can mean. Each other line must have been
-// continued by a restore. running has the nodes of the cluster that asks, if any: that cluster has not ended.
-func (r *Repository) requireSole(ctx context.Context, chosen Backup, lines []history, running []object.NodeID) error {
+// requireSole fails if Latest can mean several lines. Even a line that was restored from another line may be only its staging copy.
+// running has the nodes of the cluster that asks, if any.
+func (r *Repository) requireSole(lines []history, running []object.NodeID) error {
 	if len(lines) < 2 {
 		return nil
 	}
-	asker := linked(running, nil)
-	var open []history
-	for _, h := range lines {
-		ended, err := r.isContinued(ctx, h, lines)
-		if err != nil {
-			return err
-		}
-		if !ended || h.last.Line == chosen.Line || asker.Has(h.last) {
-			open = append(open, h)
-		}
-	}
-	if len(open) == 1 {
-		return nil
-	}
 	var choices strings.Builder
-	for _, h := range open {
+	for _, h := range lines {
 		b := h.last
 		fmt.Fprintf(&choices, "\n%s@%s  the cluster %s at %s, whose newest backup is %s, made at %s", Latest, b.Line, b.Cluster, b.Members[0].Client,
 			b.Name, b.Began.UTC().Format(time.RFC3339))
-		if asker.Has(b) {
+		if linked(running, nil).Has(b) {
 			choices.WriteString(" (this cluster)")
 		}
 	}
 	return fmt.Errorf("%s has backups of several clusters. Name a backup, or write one of these names:%s", r.location, &choices)
-}
-
-// isContinued reports whether one of some lines was restored from the data of a line, and has outlived all its signs of life.
-func (r *Repository) isContinued(ctx context.Context, h history, lines []history) (bool, error) {
-	for _, next := range lines {
-		since := next.last.Lineage.Restored
-		if since.IsZero() {
-			since = next.first.Began
-		}
-		if next.last.Line == h.last.Line || !h.last.Began.Before(since) {
-			continue
-		}
-		descends, err := r.descends(ctx, next.last, h.last)
-		if err != nil {
-			return false, err
-		}
-		if !descends {
-			continue
-		}
-		if reported, err := r.lastReport(ctx, h.last); err != nil || reported.Before(since) {
-			return err == nil, err
-		}
-	}
-	return false, nil
-}
-
-// descends reports whether the cluster of a backup was restored, and has the data of another backup's cluster. A restore keeps the secret of
-// the keys' hashes, so the manifests show this for the backups of every release. A damaged manifest proves nothing.
-func (r *Repository) descends(ctx context.Context, b, from Backup) (bool, error) {
-	source, err := r.Manifest(ctx, from, from.Members[0].Node)
-	for i := 0; i < len(b.Members) && err == nil; i++ {
-		m, failure := r.Manifest(ctx, b, b.Members[i].Node)
-		if err = failure; err != nil || m.Secret != source.Secret {
-			break
-		}
-		// Founders derive the secret from their settings. A node that has joined later does not know of the restore.
-		if d, err := m.Document(); err == nil && (d == nil || d.Restored) || !b.Lineage.Restored.IsZero() {
-			return true, nil
-		}
-	}
-	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrKey) {
-		err = nil
-	}
-	return false, err
-}
-
-// lastReport returns when a node of a backup last wrote its report, by the storage's clock.
-func (r *Repository) lastReport(ctx context.Context, b Backup) (last time.Time, _ error) {
-	nodes, err := r.listReports(ctx, reportsDir+"/"+ringDir(b.Ring))
-	for _, k := range nodes {
-		if !slices.ContainsFunc(b.Nodes(), func(id object.NodeID) bool { return k.prefix == reportPrefix(b.Ring, id) }) {
-			continue
-		}
-		for _, e := range slices.Concat(k.generations, k.fixed) {
-			if e.Modified.After(last) {
-				last = e.Modified
-			}
-		}
-	}
-	return last, err
 }

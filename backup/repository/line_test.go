@@ -10,8 +10,6 @@ import (
 
 	"github.com/rondokv/rondo/backup/archive"
 	"github.com/rondokv/rondo/cluster/catalog"
-	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/ring/founding"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/storetest"
 )
@@ -19,15 +17,13 @@ import (
 // namesake is a cluster of one node, with the default name.
 type namesake struct {
 	*archiver
-	secret  uint64
 	lineage Lineage
-	founded bool // it has a ring, which no restore has made
 }
 
-func newNamesake(t *testing.T, r *Repository, id string, node object.NodeID, secret uint64) *namesake {
+func newNamesake(t *testing.T, r *Repository, id string, node object.NodeID) *namesake {
 	time.Sleep(time.Minute)
 	check(t, r.write(t.Context(), versionKey, []byte(`{"version":1}`)))
-	c := &namesake{archiver: &archiver{t: t, repo: r, report: archive.NewReport(id, node)}, secret: secret}
+	c := &namesake{archiver: &archiver{t: t, repo: r, report: archive.NewReport(id, node)}}
 	var err error
 	c.writer, _, err = r.Reporter(t.Context(), id, node)
 	check(t, err)
@@ -62,13 +58,6 @@ func (c *namesake) save(name string) Backup {
 	if b.Manual = name != ""; !b.Manual {
 		b.Name = AutomaticName(time.Now())
 	}
-	files.manifest.Secret.K0 = c.secret
-	if c.founded {
-		members := []ring.Member{{Node: ring.Node{ID: ring.NodeID(c.report.Node), Weight: 100}}}
-		d := founding.NewDocument(must(ring.Found(ring.Founding{Cluster: strings.Repeat("1", 32), Name: "rondo", Replicas: 1, Slots: 256, Members: members})))
-		d.Phase = founding.Formed
-		files.manifest.Ring = must(d.EncodeStored())
-	}
 	b = must(c.repo.Begin(ctx, b))
 	u := must(c.repo.Join(ctx, b.Ref(), c.report.Node))
 	u.Checkpoint.Taken = archive.Period{From: c.now(), To: c.now()}
@@ -86,19 +75,17 @@ func wantLatest(t *testing.T, r *Repository, name, want string, running ...objec
 }
 
 func TestLatestRefusesUnrelatedClusters(t *testing.T) {
-	for _, sameSettings := range []bool{false, true} { // founders derive the cluster's id and secret from their settings
+	for _, sameSettings := range []bool{false, true} { // founders derive the cluster's id from their settings
 		synctest.Test(t, func(t *testing.T) {
 			r := inMemory()
-			lost := newNamesake(t, r, "first", 1, 1)
-			lost.founded = true
+			lost := newNamesake(t, r, "first", 1)
 			lost.save("precious")
 			end := lost.upload("ab")
-			id, secret := "second", uint64(2)
+			id := "second"
 			if sameSettings {
-				id, secret = "first", 1
+				id = "first"
 			}
-			empty := newNamesake(t, r, id, 2, secret)
-			empty.founded = true
+			empty := newNamesake(t, r, id, 2)
 			empty.save("empty")
 			later := empty.upload("AB")
 			wantLatest(t, r, Latest, "several clusters")
@@ -109,36 +96,24 @@ func TestLatestRefusesUnrelatedClusters(t *testing.T) {
 			wantRestore(t, r, Query{At: end}, "precious:ab.")
 			wantRestore(t, r, Query{Name: "precious"}, "precious:ab.")
 
-			restored := newNamesake(t, r, "third", 3, 1)
-			restored.lineage = Lineage{Nodes: []object.NodeID{2}, Restored: time.Now()}
+			restored := newNamesake(t, r, "third", 3)
+			restored.lineage = Lineage{Nodes: []object.NodeID{2}}
 			restored.save("restored")
 			restored.upload("C")
-			wantLatest(t, r, Latest, "restored")
-			wantRestore(t, r, Query{}, "restored:C.")
+			wantLatest(t, r, Latest+"@"+hexID(2), "restored")
+			wantRestore(t, r, Query{Name: Latest + "@" + hexID(2)}, "restored:C.")
 		})
 	}
 }
 
-func TestLatestFollowsARestoreOnlyIfTheOriginalHasEnded(t *testing.T) {
-	for name, signOfLife := range map[string]func(*namesake){
-		"a backup": func(c *namesake) { c.save("") },
-		"a report": func(c *namesake) { c.upload("a") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := inMemory()
-				original := newNamesake(t, r, "original", 1, 1)
-				original.save("monday")
-				staging := newNamesake(t, r, "staging", 2, 1) // with the records of release 0.8
-				staging.save("first")
-				wantLatest(t, r, Latest, "first")
-				wantLatest(t, r, Latest, "(this cluster)", 1)
-				signOfLife(original)
-				staging.save("second")
-				wantLatest(t, r, Latest, "several clusters")
-			})
-		})
-	}
+func TestLatestNeverFollowsACopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := inMemory()
+		newNamesake(t, r, "original", 1).save("monday")
+		newNamesake(t, r, "staging", 2).save("test")
+		wantLatest(t, r, Latest, "whose newest backup is monday")
+		wantLatest(t, r, Latest, "(this cluster)", 1)
+	})
 }
 
 func TestLineOutlivesItsMembers(t *testing.T) {
@@ -155,18 +130,18 @@ func TestLineOutlivesItsMembers(t *testing.T) {
 func TestOwnerDeletesOnlyItsAutomaticBackups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, r := t.Context(), inMemory()
-		original := newNamesake(t, r, "original", 1, 1)
+		original := newNamesake(t, r, "original", 1)
 		original.upload("ab") // no backup needs them
 		all := []Backup{original.save("")}
 		original.upload("cd")
 		must(r.Begin(ctx, original.record("interrupted")))
 		foreign := len(storetest.Keys(r.store, segmentsDir))
 
-		replaced := newNamesake(t, r, "replaced", 2, 2)
+		replaced := newNamesake(t, r, "replaced", 2)
 		all = append(all, replaced.save(""))
 		replaced.upload("ef")
-		staging := newNamesake(t, r, "staging", 3, 1)
-		staging.lineage = Lineage{Nodes: []object.NodeID{2}, Restored: time.Now()}
+		staging := newNamesake(t, r, "staging", 3)
+		staging.lineage = Lineage{Nodes: []object.NodeID{2}}
 		all = append(all, staging.save("year-end"), staging.save("auto-20200101T000000Z"), staging.save(""))
 		early := staging.upload("ghi")
 		time.Sleep(time.Hour)
@@ -193,7 +168,7 @@ func TestOwnerDeletesOnlyItsAutomaticBackups(t *testing.T) {
 func TestJobDeletesOnlyItsOwnSeries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := inMemory()
-		own, twin := newNamesake(t, r, "same", 1, 1), newNamesake(t, r, "same", 2, 1)
+		own, twin := newNamesake(t, r, "same", 1), newNamesake(t, r, "same", 2)
 		twin.save("cron-01")
 		own.save("cron-02")
 		own.save("manual")
@@ -210,7 +185,7 @@ func TestJobDeletesOnlyItsOwnSeries(t *testing.T) {
 func TestLaterCatalog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, r := t.Context(), inMemory()
-		c, twin := newNamesake(t, r, "same", 1, 1), newNamesake(t, r, "same", 2, 1)
+		c, twin := newNamesake(t, r, "same", 1), newNamesake(t, r, "same", 2)
 		records := catalog.New(catalog.Options{})
 		set := func(value string) {
 			time.Sleep(time.Hour)

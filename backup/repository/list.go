@@ -14,7 +14,7 @@ import (
 	"github.com/rondokv/rondo/objectstore"
 )
 
-// Latest is the name by which Find returns the newest finished backup, if all candidates are of one cluster or its predecessors.
+// Latest is the name by which Find returns the newest finished backup, if all candidates are of one Line.
 const Latest = "latest"
 
 // stored is a backup with its keys.
@@ -154,13 +154,13 @@ func (r *Repository) Find(ctx context.Context, name string) (Backup, error) {
 	return r.FindFor(ctx, name, nil)
 }
 
-// FindFor is Find for a running cluster with some nodes. Latest then does not mean the backup of a copy of that cluster.
+// FindFor is Find for a running cluster with some nodes. An error that lists several clusters then marks that cluster.
 func (r *Repository) FindFor(ctx context.Context, name string, running []object.NodeID) (Backup, error) {
 	all, err := r.scan(ctx, time.Now())
 	if err != nil {
 		return Backup{}, err
 	}
-	s, err := r.find(ctx, all, name, running)
+	s, err := r.find(all, name, running)
 	switch {
 	case err != nil:
 		return Backup{}, err
@@ -179,7 +179,7 @@ func (b Backup) matches(name string) bool {
 }
 
 // find returns the backup of a name. It returns an unfinished backup only if no finished backup has the name.
-func (r *Repository) find(ctx context.Context, all []*stored, name string, running []object.NodeID) (*stored, error) {
+func (r *Repository) find(all []*stored, name string, running []object.NodeID) (*stored, error) {
 	base, _, _ := strings.Cut(name, "@")
 	var finished []*stored
 	var unfinished *stored
@@ -201,13 +201,8 @@ func (r *Repository) find(ctx context.Context, all []*stored, name string, runni
 		return nil, fmt.Errorf("%s has no backup named %q: see rondo backup list", r.location, name)
 	}
 	newest := finished[len(finished)-1]
-	for _, s := range finished[:len(finished)-1] {
-		if s.Cluster != newest.Cluster {
-			return nil, fmt.Errorf("%s has backups of several clusters: write %s@%s or %s@%s", r.location, base, s.Cluster, base, newest.Cluster)
-		}
-	}
 	if base != Latest && len(finished) > 1 {
 		return nil, fmt.Errorf("%s has several backups named %s: write %s or %s", r.location, base, finished[0].Ref(), newest.Ref())
 	}
-	return newest, r.requireSole(ctx, newest.Backup, historiesOf(backupsOf(finished)), running)
+	return newest, r.requireSole(historiesOf(backupsOf(finished)), running)
 }

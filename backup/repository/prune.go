@@ -216,7 +216,7 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 	}
 	doomed, named, reaching := p.selects(all, now), map[*stored]bool{}, p.reaching(archives, now)
 	for _, name := range p.Names {
-		s, err := r.find(ctx, all, name, nil)
+		s, err := r.find(all, name, nil)
 		if err != nil {
 			return plan, err
 		}

@@ -207,7 +207,7 @@ func (r *Repository) FindAt(ctx context.Context, q Query) (Backup, Point, error)
 				r.location, other.Ref(), other.Cluster, b.Ref(), b.Cluster)
 		}
 	}
-	if err := r.requireSole(ctx, b.Backup, q.namesakes(b.Backup, backups), q.Running); err != nil {
+	if err := r.requireSole(q.namesakes(b.Backup, backups), q.Running); err != nil {
 		return Backup{}, Point{}, err
 	}
 	a := archives[slices.IndexFunc(archives, func(a *Archive) bool {

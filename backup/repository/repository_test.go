@@ -52,7 +52,7 @@ func TestFind(t *testing.T) {
 		r := inMemory()
 		add := func(cluster, ring, name string) Backup {
 			time.Sleep(time.Hour)
-			b := record(ring, name, 1)
+			b := record(ring, name, object.NodeID(cluster[0]))
 			b.Cluster = cluster
 			return save(t, r, b)
 		}
@@ -67,7 +67,7 @@ func TestFind(t *testing.T) {
 				t.Errorf("%s: %+v", name, got)
 			}
 		}
-		for name, text := range map[string]string{Latest: "latest@a or latest@b", "monday": old.Ref(), "tuesday": "unfinished", "../x": "no backup named", "": "no backup named"} {
+		for name, text := range map[string]string{Latest: "several clusters", "monday": old.Ref(), "tuesday": "unfinished", "../x": "no backup named", "": "no backup named"} {
 			_, err := r.Find(t.Context(), name)
 			wantError(t, err, text)
 		}

@@ -142,7 +142,7 @@ func (r *keyRestore) report(done bulkload.Counts) error {
 	if _, err := io.WriteString(r.p.Out, text); err != nil || done.Differing == 0 {
 		return err
 	}
-	return fmt.Errorf("keys that differ from the backup, and are named above: %d. "+
+	return fmt.Errorf("the keys that are named above (%d) differ from the backup. "+
 		"To overwrite a key, select it with --prefix, and add --replace. That undoes the later writes to all selected keys", done.Differing)
 }
 

@@ -142,7 +142,7 @@ data:
     name=cron-$(date -u +%Y%m%dT%H%M%SZ)-$(tr -dc 0-9 </dev/urandom | head -c 6)
     tls=/etc/rondo/client-tls
     if [ -e $tls/tls.key ]; then set -- --cert $tls/tls.crt --key $tls/tls.key; fi
-    rondo admin backup "$name" --addr "$node" "$@"
+    rondo admin backup --addr "$node" "$@" "$name"
     if [ "$KEEP" -gt 0 ]; then rondo backup prune --keep "$KEEP" --like "$name"; fi
 ---
 # The hooks read their own pod, and the controller's decisions in the StatefulSet.
@@ -388,4 +388,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: ebecdd792e612e2c
+# Checksum: a82ed147517147d4

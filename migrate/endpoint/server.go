@@ -70,7 +70,7 @@ func Open(ctx context.Context, e Endpoint) (*Server, error) {
 func explain(e Endpoint, err error) error {
 	switch code := Code(err); {
 	case code == "NOAUTH" || code == "WRONGPASS":
-		return fmt.Errorf("%s: %w\ngive the password in the URL, as in redis://user:password@host:6379, or see --help", e, err)
+		return fmt.Errorf("%s: %w\ngive the present password in the URL, as in redis://user:password@host:6379, or with a flag: see --help", e, err)
 	case e.tls == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
 		return fmt.Errorf("%s closed the connection: %w\nif it uses TLS, begin the URL with rediss://", e, err)
 	}

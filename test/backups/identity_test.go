@@ -3,6 +3,8 @@
 package backups
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -71,5 +73,22 @@ func TestStagingCopyKeepsTheBackupsOfASilentOriginal(t *testing.T) {
 	if !has(all, first.Name) || !has(all, "empty") {
 		t.Errorf("the backups are %+v", all)
 	}
-	staging.repository("verify", "latest").expect(0)
+	staging.repository("verify", "latest").expect(1, "several clusters")
+	staging.repository("verify").expect(0)
+}
+
+func TestAFileThatHasChangedSinceTheBackupWins(t *testing.T) {
+	t.Parallel()
+	s := alone(t, filepath.Join(t.TempDir(), "repository"))
+	n := s.nodes[0]
+	c := harness.Dial(t, n.Forward)
+	c.Do("AUTH", password)
+	c.Do("CONFIG", "SET", "requirepass", "leaked")
+	s.backUp("base", "--password", "leaked").expect(0)
+	n.Stop()
+	harness.Must(t, os.RemoveAll(n.Dir))
+	s.start("restore", "base", "--from", s.location, "--dir", n.Dir).expect(0)
+	n.Options.Flags = []string{"--requirepass", "fresh"}
+	n.Start()
+	s.wantLogins(map[[2]string]string{{"default", "fresh"}: "+", {"default", "leaked"}: "-"})
 }

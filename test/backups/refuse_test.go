@@ -38,16 +38,19 @@ func TestDirectoryThatIsNotShared(t *testing.T) {
 
 // alone starts a standalone node with a password.
 func alone(t *testing.T, location string, env ...string) *site {
-	s := &site{T: t, location: location, env: env}
+	s := &site{T: t, location: location, env: append([]string{"RONDO_REQUIREPASS=" + password}, env...)}
 	s.nodes = append(s.nodes, harness.StartRondo(t, harness.Options{Env: env, Flags: []string{"--requirepass", password, "--backup.to", location}}))
 	return s
 }
 
-func TestOtherLocationsNeedThePassword(t *testing.T) {
+func TestOtherLocationsNeedMoreRights(t *testing.T) {
 	s, other := alone(t, filepath.Join(t.TempDir(), "repository")), filepath.Join(t.TempDir(), "other")
-	s.backUp("a", "--to", other).expect(1, "needs its requirepass")
-	s.backUp("a", "--to", other, "--password", "guess").expect(1, "needs its requirepass")
-	s.backUp("a", "--to", s.location+"/../other").expect(1, "needs its requirepass")
+	s.backUp("a", "--password", "guess").expect(1, "the password is wrong")
+	c := harness.Dial(t, s.nodes[0].Forward)
+	c.Do("AUTH", password)
+	c.Do("ACL", "SETUSER", "cron", "on", ">"+password, "+bgsave")
+	s.backUp("a", "--to", other, "--user", "cron").expect(1, "needs the right")
+	s.backUp("a", "--to", s.location+"/../other", "--user", "cron").expect(1, "needs the right")
 	if _, err := os.Stat(other); err == nil {
 		t.Error("a refused command has made the repository")
 	}

@@ -38,6 +38,10 @@ func TestStatusNamesBadFilesAndKeys(t *testing.T) {
 	}
 	write("requirepas: secret")
 	await(nodes[0], false, "could not start again")
+	write("")
+	await(nodes[0], true, "All 3 nodes are up")
+	write("cluster.name: other")
+	await(nodes[0], false, "could not start again")
 	write("gossip-key: " + strings.Repeat("ab", 32))
 	await(nodes[0], true, "All 3 nodes are up")
 	nodes[2].Stop()
