@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/backup"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/objectstore"
 	"github.com/rondokv/rondo/test/storetest"
 )
