@@ -191,11 +191,11 @@ func record(ring, name string, nodes ...object.NodeID) Backup {
 	return b
 }
 
-// save makes a finished backup of node 1.
+// save makes a finished backup of its only member.
 func save(t *testing.T, r *Repository, b Backup, contents ...string) Backup {
 	t.Helper()
 	b = must(r.Begin(t.Context(), b))
-	if !must(newCheckpoint(t, 1, contents...).upload(t.Context(), r, b)) {
+	if !must(newCheckpoint(t, b.Members[0].Node, contents...).upload(t.Context(), r, b)) {
 		t.Fatal("not finished")
 	}
 	return b
