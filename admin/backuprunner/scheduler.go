@@ -203,8 +203,9 @@ func (s *scheduler) see(own repository.Backup, found []repository.Backup) {
 
 // sharesAddress reports whether two backups have a member's address in common. Without a key, nothing else tells a cluster from a copy of its disks.
 func sharesAddress(a, b repository.Backup) bool {
-	return slices.ContainsFunc(a.Members, func(m repository.Member) bool {
-		return slices.ContainsFunc(b.Members, func(other repository.Member) bool { return m.Client == other.Client })
+	others := slices.Concat(b.Members, b.Missing)
+	return slices.ContainsFunc(slices.Concat(a.Members, a.Missing), func(m repository.Member) bool {
+		return slices.ContainsFunc(others, func(other repository.Member) bool { return m.Client == other.Client })
 	})
 }
 

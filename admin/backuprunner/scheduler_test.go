@@ -36,7 +36,8 @@ func TestACopyWithoutAKeySeesOnlyItsOwnBackups(t *testing.T) {
 	}
 	for keyless, want := range map[bool]int{true: 1, false: 2} {
 		s := scheduler{runner: &Runner{node: Options{Keyless: keyless}}}
-		s.see(at("staging:6379"), []repository.Backup{at("production:6379"), at("staging:6379")})
+		own := repository.Backup{Missing: at("staging:6379").Members} // no member has answered for that record
+		s.see(own, []repository.Backup{at("production:6379"), at("staging:6379")})
 		if len(s.view.Backups) != want {
 			t.Errorf("keyless %t: %d backups", keyless, len(s.view.Backups))
 		}
