@@ -115,7 +115,8 @@ func TestChartKeepsTheMeaningOfSettings(t *testing.T) {
 				}
 			}
 		}
-		must(t, yaml.Unmarshal([]byte(out), &set))
+		_, statefulSet, _ := strings.Cut(out, "kind: StatefulSet\n") // the template has further objects
+		must(t, yaml.Unmarshal([]byte(statefulSet), &set))
 		settings := set.Spec.Template.Metadata.Annotations["rondo/settings"]
 		write(t, dir+"/rondo.yml", settings)
 		l, err := conf.Load(nil, dir+"/rondo.yml", nil)
