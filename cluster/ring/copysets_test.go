@@ -23,6 +23,7 @@ type journey struct {
 	weights   []uint32
 	anyLeaves bool    // each leaving node is a random node of the newest node's rack
 	mostMoves float64 // shares for each node that joins or leaves; 0 for unequal racks or weights
+	meanMoves float64 // likewise, on average; 0 for any
 }
 
 // sizes returns the members before and after each step. Their ids are random.
@@ -97,6 +98,9 @@ func (j journey) run(t *testing.T, rnd *rand.Rand) string {
 		}
 		old, peers, moves, fills = r, append(peers, peerCounts(r)...), append(moves, moved), append(fills, fill/unlimited)
 	}
+	if j.meanMoves > 0 && mean(moves) > j.meanMoves {
+		t.Errorf("%s: a mean of %.2f shares moves", j.name, mean(moves))
+	}
 	return fmt.Sprintf("%s\t%.1f\t%d\t%.2f\t%.2f\t%.3f\t", j.name, mean(peers), slices.Max(peers), mean(moves), slices.Max(moves), slices.Max(fills))
 }
 
@@ -106,7 +110,7 @@ func TestGrowAndShrink(t *testing.T) {
 		{name: "no racks", peers: 4, step: 1, anyLeaves: true, mostMoves: 1.8},
 		{name: "3 racks, steps of 3", peers: 4, step: 3, racks: "abc", mostMoves: 1.8},
 		{name: "3 racks, steps of any 3", peers: 4, step: 3, racks: "abc", anyLeaves: true, mostMoves: 2},
-		{name: "3 racks, single steps", peers: 4, step: 1, racks: "abc", anyLeaves: true},
+		{name: "3 racks, single steps", peers: 4, step: 1, racks: "abc", anyLeaves: true, meanMoves: 3.5},
 		{name: "3 racks of 2:1:1", peers: 4, step: 1, racks: "abac", anyLeaves: true},
 		{name: "2 racks", peers: 4, step: 1, racks: "ab", anyLeaves: true},
 		{name: "5 racks", peers: 4, step: 1, racks: "abcde", anyLeaves: true},

@@ -17,18 +17,19 @@ type pair [2]Node
 type search struct {
 	*Problem
 	held   map[string]int // old partitions, by the key of their nodes
+	counts []int          // old partitions, by member; nil: all members get their exact shares
 	paired map[pair]bool  // peers in the circles that are chosen
 }
 
 // chooseCircles returns the orders of all circles, and their copysets.
-func chooseCircles(p *Problem, held map[string]int) (orders [][]Node, sets []set) {
-	s := search{Problem: p, held: held, paired: map[pair]bool{}}
+func chooseCircles(p *Problem, held map[string]int, counts []int) (orders [][]Node, sets []set) {
+	s := search{Problem: p, held: held, counts: counts, paired: map[pair]bool{}}
 	for i := range p.Circles {
 		var old []Node
 		if i < len(p.Old.Circles) {
 			old = p.Old.Circles[i]
 		} else {
-			old = sweep(p, s.missing(nil)).order
+			old = sweep(p, s.missing(nil), p.shares(), nil).order
 		}
 		c := s.best(old)
 		for _, peers := range c.pairs() {
@@ -40,8 +41,33 @@ func chooseCircles(p *Problem, held map[string]int) (orders [][]Node, sets []set
 }
 
 // best returns the cheapest of several circles that resemble an old order.
-func (s *search) best(old []Node) (best circle) {
-	joiners, least := s.missing(old), int64(math.MaxInt64)
+func (s *search) best(old []Node) circle {
+	joiners := s.missing(old)
+	best, least := s.cheapest(s.exact(old, joiners))
+	changes := max(len(joiners), len(old)+len(joiners)-len(s.Members), 1)
+	usual := int64(changes) * int64(s.Replicas*Whole/len(s.Members))
+	if s.counts == nil || least <= usual+usual/2 { // exact shares keep the room that later changes need
+		return best
+	}
+	if near, cost := s.cheapest(s.nearby(old, joiners)); cost < least {
+		return near
+	}
+	return best
+}
+
+func (s *search) cheapest(circles []circle) (best circle, least int64) {
+	least = math.MaxInt64
+	for _, c := range circles {
+		if cost := s.cost(c); cost < least {
+			best, least = c, cost
+		}
+	}
+	return best, least
+}
+
+// exact returns circles in which each member has its exact share.
+func (s *search) exact(old, joiners []Node) (circles []circle) {
+	shares := s.shares()
 	for _, cut := range s.cuts(old) {
 		line := slices.Concat(old[cut:], old[:cut])
 		orders := [][]Node{
@@ -51,13 +77,10 @@ func (s *search) best(old []Node) (best circle) {
 			slices.Insert(line, len(line)/2, joiners...),
 		}
 		for _, order := range slices.CompactFunc(orders, slices.Equal) {
-			c := sweep(s.Problem, slices.DeleteFunc(order, s.former))
-			if cost := s.cost(c); cost < least {
-				best, least = c, cost
-			}
+			circles = append(circles, sweep(s.Problem, slices.DeleteFunc(order, s.former), shares, nil))
 		}
 	}
-	return best
+	return circles
 }
 
 // missing returns the members that an order lacks, shuffled.

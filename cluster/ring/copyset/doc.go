@@ -15,9 +15,10 @@
 // have 2(N-1) peers on average, whatever their weights. A node or rack that could not finish otherwise interrupts another node.
 // That adds a few peers, and keeps the shares and the limits exact.
 //
-// Place has four steps, with a file for each:
+// Place has four steps, in these files:
 //
 //	circle.go   tries some orders for each circle, and takes the order that keeps the most data in place
+//	amounts.go  adds circles in which only the nodes near a change get other amounts of data
 //	sweep.go    turns an order into copysets
 //	round.go    gives each copyset a whole number of partitions
 //	assign.go   gives each partition the copyset that has most of its old replicas

@@ -59,17 +59,31 @@ func (p *Problem) Place() Placement {
 	for _, list := range p.Old.Lists {
 		held[key(list)]++
 	}
-	circles, sets := chooseCircles(p, held)
-	round(p, sets, held)
-	return Placement{Lists: assign(p, sets), Circles: circles}
+	place := func(counts []int) Placement {
+		circles, sets := chooseCircles(p, held, counts)
+		round(p, sets, held)
+		return Placement{Lists: assign(p, sets), Circles: circles}
+	}
+	if p.Circles == 1 && len(p.Old.Circles) == 1 { // the lists do not say how much of a node belongs to each of several circles
+		if nearby := place(p.count(p.Old.Lists)); p.Balanced(nearby.Lists) {
+			return nearby
+		}
+	}
+	return place(nil) // exact shares leave more room for rounding
 }
 
-// Balanced reports whether each member has between Least and Most partitions.
-func (p *Problem) Balanced(lists [][]Node) bool {
+// count returns how many of the lists have each member.
+func (p *Problem) count(lists [][]Node) []int {
 	count := make([]int, len(p.Members))
 	for _, node := range slices.Concat(lists...) {
 		count[node]++
 	}
+	return count
+}
+
+// Balanced reports whether each member has between Least and Most partitions.
+func (p *Problem) Balanced(lists [][]Node) bool {
+	count := p.count(lists)
 	for i, m := range p.Members {
 		if count[i] < m.Least || count[i] > m.Most {
 			return false

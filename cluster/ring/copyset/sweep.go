@@ -31,9 +31,11 @@ type sweeper struct {
 	left    int      // of each track
 }
 
-// sweep makes the circle of an order.
-func sweep(p *Problem, order []Node) (c circle) {
-	s := newSweeper(p, order)
+// sweep makes the circle of an order, in which each member has an amount of data. overlap may be nil. It returns for how long
+// one of the first nodes should run beside another, or 0.
+// REQUIRES: the amounts meet what a Problem requires of its shares.
+func sweep(p *Problem, order []Node, amounts []int, overlap func(a, b Node) int) (c circle) {
+	s := newSweeper(p, order, amounts, overlap)
 	started := make([]bool, len(order))
 	start := func(nodes []Node) {
 		for _, node := range nodes {
@@ -55,23 +57,29 @@ func sweep(p *Problem, order []Node) (c circle) {
 	return c
 }
 
-func newSweeper(p *Problem, order []Node) *sweeper {
+func newSweeper(p *Problem, order []Node, amounts []int, overlap func(a, b Node) int) *sweeper {
 	s := &sweeper{Problem: p, left: Whole}
 	own := Level{Domain: make([]int, len(order)), Limit: 1}
 	for _, node := range order {
 		own.Domain[node] = int(node)
-		s.queue = append(s.queue, job{node, p.Members[node].Share})
+		s.queue = append(s.queue, job{node, amounts[node]})
 	}
 	for _, l := range append([]Level{own}, p.Levels...) {
 		d := demand{l, make([]int, len(order))}
-		for node, m := range p.Members {
-			d.left[l.Domain[node]] += m.Share
+		for node, amount := range amounts {
+			d.left[l.Domain[node]] += amount
 		}
 		s.demands = append(s.demands, d)
 	}
 	// The tracks are staggered. Otherwise equal nodes would form closed groups of N, and each removal would break up a group.
-	for track, i := range s.column() {
-		rest := s.queue[i].left * (p.Replicas - 1 - track) / p.Replicas
+	first := s.column()
+	last := s.queue[first[len(first)-1]].node
+	for track, i := range first {
+		j := s.queue[i]
+		rest := j.left * (p.Replicas - 1 - track) / p.Replicas
+		if overlap != nil && j.node != last && overlap(j.node, last) > 0 {
+			rest = max(j.left-overlap(j.node, last), 0)
+		}
 		s.queue[i].left -= rest
 		s.queue = append(s.queue, job{s.queue[i].node, rest})
 	}
