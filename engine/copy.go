@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -106,6 +107,8 @@ type Adoption struct {
 	Node    object.NodeID // a new one: of two nodes of one id both would issue the same stamps
 	Secret  object.Secret // of the store that was copied: the order of the rows depends on it
 	Ceiling object.HLC    // as Copy returned it: the clock begins above all stamps of the rows
+	// Finished says that the copy was made after the end of the upgrade from release 0.8, which must not open it.
+	Finished bool
 	// Change may change what the copy holds before it is first used as a store.
 	Change func(*Store) error
 }
@@ -122,7 +125,7 @@ func Adopt(dir string, a Adoption, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	start := identity{Node: a.Node, Secret: a.Secret, Ceiling: a.Ceiling, Flags: flagStoreMade}
+	start := identity{Node: a.Node, Secret: a.Secret, Ceiling: a.Ceiling, Flags: flagStoreMade, Finished: a.Finished}
 	if len(logs) > 0 {
 		start.First = logs[0].Num // the write buffer may need all of them
 	}
@@ -242,11 +245,46 @@ func (r *CopyReader) Close() error { return errors.Join(r.view.Close(), r.db.Clo
 func (r *CopyReader) Each(spans []object.Span, fn func(key, row []byte) error) error {
 	order := copyOrder{db: r.db, fn: fn}
 	for _, span := range spans {
-		if err := r.walk(span, order.add); err != nil {
+		if err := r.walkResolved(span, order.add); err != nil {
 			return err
 		}
 	}
 	return order.finish()
+}
+
+// walkResolved is walk with deferred rows in place of their key rows.
+func (r *CopyReader) walkResolved(span object.Span, fn func(key, v []byte) error) error {
+	var refused error
+	resolver := object.NewResolver(span.Lo, func(key, v []byte) bool {
+		refused = fn(key, v)
+		return refused == nil
+	})
+	err := r.walk(object.Span{Lo: span.Lo, Hi: object.ResolvedEnd(span.Hi)}, func(key, v []byte) (err error) {
+		if wanted, _ := resolver.Reach(key); !wanted {
+			return refused
+		}
+		if _, deferred := object.CutDeferredKey(key); deferred {
+			err = resolver.ReplaceHeld(r.wholeRow)
+		}
+		if err == nil {
+			_, err = resolver.Add(key, v)
+		}
+		return cmp.Or(err, refused)
+	})
+	if err == nil {
+		resolver.End()
+	}
+	return cmp.Or(err, refused)
+}
+
+// wholeRow returns the checked row that a stored value is or stands for.
+func (r *CopyReader) wholeRow(v []byte) (row []byte, err error) {
+	if p, long := layout.ParseStub(v); long {
+		if v, err = appendLong(nil, r.db, &p); err != nil {
+			return nil, err
+		}
+	}
+	return v, object.CheckRow(v)
 }
 
 // LoadState is like Store.LoadState.

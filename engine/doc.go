@@ -9,6 +9,7 @@
 //   - A row that cannot be read is ErrQuarantined or ErrUnreachable, never absent. Damage in a log, manifest or table is reported, never taken for
 //     its end.
 //   - Data rows and side rows go through a buffer before Pebble has them in order (package writebuffer).
+//   - A deferred row shows as its key row, and a scan leaves out the key's other rows (deferred.go).
 //   - The row cache holds only rows that Get would read. Callers serialize Get, Apply and DropRange of one key.
 //
 // The directory:

@@ -11,7 +11,6 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/compaction"
 	"github.com/rondokv/rondo/engine/layout"
-	"github.com/rondokv/rondo/engine/lookup"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/internal/invariants"
 )
@@ -299,7 +298,15 @@ func (h *keyHeads) keptStrings(ws []object.Write) (kept []object.Write, err erro
 // It returns nil if the key row must be read, or is in memory. It must not overlap with a write of the key.
 func (w Warmer) StringHead(dst, key []byte) []byte {
 	s := w.Store
-	if !s.heads.hasStrings() || !w.needsTables(key) {
+	if !s.heads.hasStrings() || !w.needsTables(key) || s.hasDeferred(key) {
+		return nil
+	}
+	return s.stringHead(dst, key)
+}
+
+// stringHead appends the head of a stored key row, or returns nil.
+func (s *Store) stringHead(dst, key []byte) []byte {
+	if !s.heads.hasStrings() {
 		return nil
 	}
 	head, err := s.load(dst, s.heads.key(key))
@@ -325,28 +332,16 @@ func stringHead(r *object.KeyRow, row []byte) bool {
 	return true
 }
 
-// warmHead is Warm or Fetch for the key of a head. settled is false if StringHead will find no head, so that the key row is needed.
-func (w Warmer) warmHead(key []byte, wait bool) (missing, settled bool) {
-	s := w.Store
-	if !s.heads.hasStrings() {
+// warmHead is Warm or Fetch for the head of a key row. settled is false if the key has no head, so that the key row is needed.
+func (w Warmer) warmHead(row []byte, wait bool) (missing, settled bool) {
+	switch heads := &w.Store.heads; {
+	case !heads.hasStrings():
 		return false, false
-	}
-	if row, _ := object.CutHeadKey(key); !w.needsTables(row) {
+	case !w.needsTables(row):
 		return false, true
+	default:
+		return w.probe(heads.key(row), wait)
 	}
-	if found := s.buffer.Has(key); found != rowbuffer.Unknown {
-		return false, found == rowbuffer.Set
-	}
-	missing, answer := s.points.Probe(key, wait)
-	switch {
-	case answer != lookup.Unknown:
-		return missing, answer == lookup.Found
-	case !wait:
-		return true, true
-	}
-	var head []byte
-	missing = w.waits(func() { head, _ = s.find(nil, key, true) }) || missing // an unreadable head counts as absent
-	return missing, head != nil
 }
 
 // addMissingHead gives a head to a row that was just read from a table. Rows lack their heads after an upgrade or a restore.

@@ -244,7 +244,7 @@ func NewLongVersions(s *Store) LongVersions { return LongVersions{s} }
 // Of returns a name that no other version of a data row has. It returns false if the row is short, absent or unreadable; Store.Get tells which.
 func (v LongVersions) Of(key []byte) (version [16]byte, ok bool) {
 	s := v.store
-	if s.closed.Load() || !layout.IsBuffered(key) || !s.long.may(key) {
+	if s.closed.Load() || !layout.IsBuffered(key) || !s.long.may(key) || s.hasDeferred(key) {
 		return version, false
 	}
 	row, found := s.buffer.Get(nil, key)
@@ -267,6 +267,7 @@ type Skimmer struct{ store *Store }
 func NewSkimmer(s *Store) Skimmer { return Skimmer{s} }
 
 // Skim is like Store.Scan, except that fn gets nil for a long row. size is the length of the row in either case.
+// It shows deferred rows as they are stored.
 func (k Skimmer) Skim(lo, hi []byte, fn func(key, row []byte, size int) bool) error {
 	size := 0
 	short := func(it *pebble.Iterator) ([]byte, error) {
@@ -278,5 +279,5 @@ func (k Skimmer) Skim(lo, hi []byte, fn func(key, row []byte, size int) bool) er
 		size = len(v)
 		return rowAt(it)
 	}
-	return k.store.scan(k.store.iterate, scanMode{read: short}, lo, hi, func(key, row []byte) bool { return fn(key, row, size) })
+	return k.store.scan(k.store.iterate, scanMode{read: short, stored: true}, lo, hi, func(key, row []byte) bool { return fn(key, row, size) })
 }

@@ -23,6 +23,9 @@ type Metrics struct {
 	Warmed           int64 // rows for which a Warmer has waited
 	LockedMisses     int64 // Gets and watched scans that have waited for the disk
 
+	// DiskQueued is the share of about the last 30 s in which the reads of commands have waited in the local disk's queue.
+	DiskQueued float64
+
 	WriteBufferBytes     int64 // memory of the write buffer
 	MemTableBytes        int64
 	L0Sublevels          int64
@@ -79,6 +82,7 @@ func (s *Store) Metrics() Metrics {
 	files, bytes := s.fs.Kept().Count()
 	bytes -= min(s.filter.Dropped(), m.WALBytes)
 	m.WALFiles, m.WALBytes, m.DiskBytes = m.WALFiles+files, m.WALBytes+bytes, max(m.DiskBytes+bytes-s.tiering.savedBytes(), 0)
+	m.DiskQueued = s.pacer.Disk.Queued()
 	total := p.Total()
 	m.Tables, m.TableBytes, m.WriteAmp = total.TablesCount, total.TablesSize, total.WriteAmp()
 	m.JournalBytes = tree.journalBytes
@@ -102,9 +106,9 @@ func (s *Store) treeMetrics() treeMetrics {
 	return m
 }
 
-// operations counts batches and reads by key.
+// operations counts batches and reads by key. It leaves out freeing batches, or the settling of deferred rows would yield to itself.
 func (s *Store) operations() int64 {
-	n := s.stats.applies.Load() + s.stats.diskReads.Load()
+	n := s.stats.applies.Load() - s.stats.freeing.Load() + s.stats.diskReads.Load()
 	if s.cache != nil {
 		n += s.cache.Metrics().Hits
 	}
@@ -114,3 +118,6 @@ func (s *Store) operations() int64 {
 // IndexMemory returns how many bytes the filters and indexes of all keys need, and up to how many bytes the store keeps all of them in memory.
 // need is estimated from the tables that were read since the start, and is 0 before the first read.
 func (s *Store) IndexMemory() (need, limit int64) { return s.points.Need() }
+
+// DiskIsLimit reports whether commands have lately waited for the disk's queue most of the time.
+func (m *Metrics) DiskIsLimit() bool { return m.DiskQueued > 0.5 }

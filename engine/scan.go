@@ -22,7 +22,7 @@ func (s *Store) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return s.scan(s.iterate, scanMode{}, lo, hi, fn)
 }
 
-// ScanBack is Scan in descending order.
+// ScanBack is Scan in descending order. It shows deferred rows as they are stored, so use it only within one key or for other rows.
 func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return s.scan(s.iterate, scanMode{back: true}, lo, hi, fn)
 }
@@ -43,8 +43,9 @@ func rowAt(it *pebble.Iterator) ([]byte, error) {
 
 // scanMode says how a scan moves and reads.
 type scanMode struct {
-	back bool
-	read func(*pebble.Iterator) ([]byte, error) // nil: rowAt
+	back   bool
+	stored bool                                   // deferred rows are not resolved
+	read   func(*pebble.Iterator) ([]byte, error) // nil: rowAt
 }
 
 // opener returns an iterator over [lo, hi) of the store as it is, or of a snapshot.
@@ -100,11 +101,11 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 	if s.closed.Load() {
 		return ErrClosed
 	}
-	it, err := open(lo, hi)
+	it, err := open(lo, object.ResolvedEnd(hi))
 	if err != nil {
 		return s.damage.ReadError(lo, err)
 	}
-	damaged := mode.walk(it, s.damage, fn)
+	damaged := mode.walk(it, s, lo, fn)
 	if err := it.Close(); err != nil {
 		return errors.Join(s.damage.ReadError(nil, err), damaged)
 	}
@@ -112,7 +113,10 @@ func (s *Store) scanPresent(open opener, mode scanMode, lo, hi []byte, fn func(k
 }
 
 // walk calls fn for the rows of an iterator. It returns the error of a row, and leaves the error of the iterator to the caller.
-func (mode scanMode) walk(it *pebble.Iterator, tracker *damage.Tracker, fn func(key, row []byte) bool) error {
+func (mode scanMode) walk(it *pebble.Iterator, s *Store, lo []byte, fn func(key, row []byte) bool) error {
+	if !s.deferred.none.Load() && !mode.back && !mode.stored { // after the iterator was opened: see deferredRows.announce
+		return walkResolved(it, s.damage, lo, fn)
+	}
 	first, next := it.First, it.Next
 	if mode.back {
 		first, next = it.Last, it.Prev
@@ -125,11 +129,35 @@ func (mode scanMode) walk(it *pebble.Iterator, tracker *damage.Tracker, fn func(
 		key := it.Key()
 		row, err := read(it)
 		if err != nil {
-			return tracker.ReadError(key, err)
+			return s.damage.ReadError(key, err)
 		}
 		if !fn(key, row) {
 			break
 		}
+	}
+	return nil
+}
+
+// walkResolved is walk for a store that may have deferred rows.
+func walkResolved(it *pebble.Iterator, tracker *damage.Tracker, lo []byte, fn func(key, row []byte) bool) error {
+	r := object.NewResolver(lo, fn)
+	for ok := it.First(); ok; ok = it.Next() {
+		wanted, more := r.Reach(it.Key())
+		if wanted {
+			row, err := rowAt(it)
+			if err == nil {
+				more, err = r.Add(it.Key(), row)
+			}
+			if err != nil {
+				return tracker.ReadError(it.Key(), err)
+			}
+		}
+		if !more {
+			return nil
+		}
+	}
+	if it.Error() == nil { // an unreadable block may have the deferred row of the last key
+		r.End()
 	}
 	return nil
 }
@@ -145,7 +173,7 @@ func (s *Store) ReadRange(lo, hi []byte, read func(object.Scanner) error) error 
 	if s.tiering.on() || s.damage.LostList() != nil { // each scan needs its own block filter, and must stop at a lost span
 		return read(s)
 	}
-	it, err := s.iterate(lo, hi)
+	it, err := s.iterate(lo, object.ResolvedEnd(hi))
 	if err != nil {
 		return s.damage.ReadError(lo, err)
 	}
@@ -173,8 +201,8 @@ func (r *sharedIterator) Scan(lo, hi []byte, fn func(key, row []byte) bool) erro
 		return r.s.scanPresent(r.clone, scanMode{}, lo, hi, fn)
 	}
 	r.busy = true
-	r.it.SetBounds(lo, hi)
-	damaged := scanMode{}.walk(r.it, r.s.damage, fn)
+	r.it.SetBounds(lo, object.ResolvedEnd(hi))
+	damaged := scanMode{}.walk(r.it, r.s, lo, fn)
 	r.busy = false
 	if err := r.it.Error(); err != nil {
 		return errors.Join(r.s.damage.ReadError(nil, err), damaged)

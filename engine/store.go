@@ -64,6 +64,8 @@ type Store struct {
 	copies  *databaseCopies  // nil without a tier
 	heads   keyHeads
 
+	deferred deferredRows
+
 	pacer       *compaction.Pacer
 	compression compaction.Compression
 	level0      compaction.Level0 // counted after each flush of the write buffer
@@ -94,8 +96,8 @@ type Store struct {
 }
 
 type storeStats struct {
-	applies, bytesIn, diskReads, refused atomic.Int64
-	dead                                 compaction.DeadBytes
+	applies, freeing, bytesIn, diskReads, refused atomic.Int64
+	dead                                          compaction.DeadBytes
 
 	warmed, scanMisses atomic.Int64 // see Warmer
 }
@@ -163,35 +165,63 @@ func (s *Store) stored(dst, key []byte) ([]byte, error) {
 	if s.copies.covers(key) && s.refuse() == nil {
 		return s.copies.get(dst, key)
 	}
+	if row, err := s.resolved(dst, key); row != nil || err != nil {
+		return row, err
+	}
 	return s.load(dst, key)
 }
 
 // caches reports whether a row belongs in the row cache. Elements that only scans read would push other rows out.
 func (s *Store) caches(key []byte) bool {
-	return s.cache != nil && !object.IsSide(key) && !layout.IsOutbox(key) && layout.FoundByKey(key) && !layout.IsRegister(key)
+	_, deferred := object.CutDeferredKey(key)
+	return s.cache != nil && !deferred && !object.IsSide(key) && !layout.IsOutbox(key) && layout.FoundByKey(key) && !layout.IsRegister(key)
 }
 
-// load reads a row from Pebble into the cache.
+// load reads a stored row into the cache.
 func (s *Store) load(dst, key []byte) ([]byte, error) {
-	if s.closed.Load() {
-		return nil, ErrClosed
+	row, fromTable, err := s.read(dst, key)
+	if fromTable {
+		s.stats.diskReads.Add(1)
 	}
-	if layout.IsSideEntry(key) {
-		return s.scanRow(dst, key)
+	if row == nil {
+		return nil, err
 	}
-	if layout.IsBuffered(key) {
+	if s.caches(key) {
+		s.cache.Put(key, row[len(dst):])
+	}
+	if fromTable {
+		s.addMissingHead(key, row[len(dst):])
+	}
+	return row, nil
+}
+
+// read appends a stored row, without regard to the row cache.
+func (s *Store) read(dst, key []byte) (row []byte, fromTable bool, err error) {
+	switch {
+	case s.closed.Load():
+		return nil, false, ErrClosed
+	case layout.IsSideEntry(key):
+		row, err = s.scanRow(dst, key)
+		return row, false, err
+	case layout.IsBuffered(key):
 		if row, found := s.buffer.Get(dst, key); found != rowbuffer.Unknown {
-			return s.buffered(dst, key, row)
+			row, err = s.buffered(dst, key, row)
+			return row, false, err
 		}
-	} else if layout.IsRegister(key) {
+	case layout.IsRegister(key):
 		if row, found := s.buffer.GetRegister(dst, key); found {
-			return row, nil
+			return row, false, nil
 		}
 		if err := s.buffer.ShowRegisters(); err != nil {
-			return nil, err
+			return nil, false, err
 		}
 	}
-	s.stats.diskReads.Add(1)
+	row, err = s.readTables(dst, key)
+	return row, true, err
+}
+
+// readTables appends a row that the write buffer lacks.
+func (s *Store) readTables(dst, key []byte) ([]byte, error) {
 	row, answer := s.points.find(dst, key)
 	if answer == lookup.Unknown {
 		var err error
@@ -208,16 +238,11 @@ func (s *Store) load(dst, key []byte) ([]byte, error) {
 	if row == nil {
 		return nil, nil
 	}
-	v := row[len(dst):]
 	if layout.HasRowCodec(key) {
-		if err := object.CheckRow(v); err != nil {
+		if err := object.CheckRow(row[len(dst):]); err != nil {
 			return nil, s.damage.Quarantine(key, err)
 		}
 	}
-	if s.caches(key) {
-		s.cache.Put(key, v)
-	}
-	s.addMissingHead(key, v)
 	return row, nil
 }
 
@@ -275,16 +300,12 @@ func (s *Store) buffered(dst, key, row []byte) ([]byte, error) {
 	if row == nil {
 		return nil, nil
 	}
-	v := row[len(dst):]
-	if p, long := layout.ParseStub(v); long {
+	if p, long := layout.ParseStub(row[len(dst):]); long {
 		row, err := appendLong(dst, s.db, &p)
 		if err != nil {
 			return nil, s.damage.ReadError(key, err)
 		}
 		return row, nil
-	}
-	if s.caches(key) {
-		s.cache.Put(key, v)
 	}
 	return row, nil
 }
@@ -405,18 +426,16 @@ func (w Warmer) Fetch(key []byte) (pending bool) {
 		key, pending = w.shortString(owner, false)
 		return pending || key != nil && w.Fetch(key)
 	}
-	row, isHead := object.CutHeadKey(key)
-	if isHead {
-		if missing, settled := w.warmHead(key, false); settled {
-			return missing
-		}
+	row, pending := w.warmStandIns(key, false)
+	if row == nil {
+		return pending
 	}
 	key = w.source(row)
 	if key == nil {
-		return false
+		return pending
 	}
 	missing, known := w.Store.points.Warm(key, false)
-	return missing || !known || w.mayFetchPieces(key)
+	return pending || missing || !known || w.mayFetchPieces(key)
 }
 
 // Warm returns when a row's block is in memory. It reports whether it had to wait for the disk. It takes the same keys as Fetch.
@@ -425,16 +444,52 @@ func (w Warmer) Warm(key []byte) (waited bool) {
 		key, waited = w.shortString(owner, true)
 		return key != nil && w.Warm(key) || waited
 	}
-	row, isHead := object.CutHeadKey(key)
-	settled := false
-	if isHead {
-		waited, settled = w.warmHead(key, true)
-	}
-	waited = !settled && w.warmRow(row) || waited
+	began := time.Now()
+	row, waited := w.warmStandIns(key, true)
+	waited = row != nil && w.warmRow(row) || waited
 	if waited {
 		w.Store.stats.warmed.Add(1)
 	}
+	if waited && !w.Store.tiering.on() {
+		w.Store.pacer.Disk.Waited(time.Since(began))
+	}
 	return waited
+}
+
+// warmStandIns warms a key's deferred row, and its head if that will do. It returns the key of the row that is still needed, or nil.
+func (w Warmer) warmStandIns(key []byte, wait bool) (row []byte, missing bool) {
+	row, headSuffices := object.CutHeadKey(key)
+	if at := w.Store.deferred.keyOf(row); at != nil && w.needsTables(row) {
+		var found bool
+		missing, found = w.probe(at, wait)
+		headSuffices = headSuffices || found
+	}
+	if !headSuffices {
+		return row, missing
+	}
+	headMissing, settled := w.warmHead(row, wait)
+	if settled {
+		row = nil
+	}
+	return row, missing || headMissing
+}
+
+// probe is Warm or Fetch for a row that is never in the row cache. found is true if there may be such a row.
+func (w Warmer) probe(key []byte, wait bool) (missing, found bool) {
+	s := w.Store
+	if found := s.buffer.Has(key); found != rowbuffer.Unknown {
+		return false, found == rowbuffer.Set
+	}
+	missing, answer := s.points.Probe(key, wait)
+	switch {
+	case answer != lookup.Unknown:
+		return missing, answer == lookup.Found
+	case !wait:
+		return true, true
+	}
+	var row []byte
+	missing = w.waits(func() { row, _ = s.find(nil, key, true) }) || missing // an unreadable row counts as absent
+	return missing, row != nil
 }
 
 // shortString returns the key of the string row behind a key row; nil if the string is long, or not detached. missing reports whether the

@@ -28,6 +28,7 @@ func (s *Store) Apply(ws []object.Write) (object.Commit, error) { return s.apply
 // ApplyFreeing is Apply for writes that make the store smaller in the end though they carry rows (a delete writes a small
 // row over a big one): they may use the room that DiskReserve keeps.
 func (s *Store) ApplyFreeing(ws []object.Write) (object.Commit, error) {
+	s.stats.freeing.Add(1)
 	return s.apply(ws, true, nil)
 }
 
@@ -79,6 +80,7 @@ func (s *Store) applyWithHeads(ws []object.Write, size int, steps stepFunc) (obj
 }
 
 func (s *Store) applyAdmitted(ws []object.Write, size int, steps stepFunc) (object.Commit, error) {
+	s.deferred.announce(ws)
 	buffered, removes := true, false
 	for i := range ws {
 		w := &ws[i]
@@ -241,7 +243,9 @@ func (s *Store) note(key, row []byte) {
 		return // only scans read it, and they do not look here
 	}
 	s.buffer.Elements.Note(key, row)
-	switch {
+	switch owner, deferred := object.CutDeferredKey(key); {
+	case deferred && row != nil && s.cache != nil:
+		s.cache.Forget(owner)
 	case !s.caches(key):
 	case row == nil:
 		s.cache.Delete(key)

@@ -10,6 +10,9 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 		late := deletion(c)
 		c = &late
 	}
+	if k.Unread && c.Clear == ClearAll { // an expiry in the past. The field of the value keeps the unreadMark
+		c = &Change{Clear: ClearOlder, SetValue: true, SetExpiry: true}
+	}
 	k.carryExpiry(s)
 	switch {
 	case c.EndExpiry:
@@ -90,6 +93,9 @@ func (k *KeyState) forgetsTTL(s Stamp) bool {
 
 // replaced returns the latest stamp that the writer of s knew at this place: that of the old value, or of a clear above it.
 func (k *KeyState) replaced(there, its, s Stamp) Stamp {
+	if k.Unread {
+		return unreadMark(s)
+	}
 	if there == s {
 		return its // an earlier change of the same operation
 	}

@@ -18,7 +18,7 @@ const (
 // Value is the value field of a key row.
 type Value struct {
 	Stamp    Stamp
-	Replaced Stamp // the stamp of the value that the writer saw there; zero for none
+	Replaced Stamp // the stamp of the value that the writer saw there; zero for none. See also unreadMark
 	Kind     ValueKind
 	Unloaded uint32 // ValueBytes: the length of a detached string that Bytes lacks; else 0. See detached.go
 	Int      int64  // ValueBase

@@ -76,10 +76,14 @@ func DecodeRefs(dst []ElementRef, key int, b []byte) ([]ElementRef, error) {
 	return dst, nil
 }
 
+// lentUnread is KeyState.Unread in the byte of the scope.
+const lentUnread = 0x80
+
 // AppendLent appends a key that was loaded for some references, with the results of their samples.
 func AppendLent(dst []byte, k *KeyState, refs []ElementRef) []byte {
 	r := &k.Row
-	dst = append(dst, packFlags(r.HasElements, r.Indexed, r.Packed != nil, k.AllElements, k.LiveOnly, k.KeepsSiblings, k.dirty, k.reindex), byte(k.Scope), k.Window)
+	dst = append(dst, packFlags(r.HasElements, r.Indexed, r.Packed != nil, k.AllElements, k.LiveOnly, k.KeepsSiblings, k.dirty, k.reindex))
+	dst = append(dst, byte(k.Scope)|packFlags(k.Unread)*lentUnread, k.Window)
 	dst = appendNumbers(dst, uint64(k.Forgotten), uint64(k.now))
 	dst = appendStamp(appendStamp(appendStamp(dst, k.Database), k.ranked), r.Own)
 	wire := r.Wire()
@@ -115,8 +119,11 @@ func AppendLent(dst []byte, k *KeyState, refs []ElementRef) []byte {
 // comes whole, so the operation need not ask again for its other elements.
 func DecodeLent(k *KeyState, refs []ElementRef, b []byte) error {
 	d := reader{b: b}
-	f := d.byte()
-	*k = KeyState{Scope: Scope(d.byte()), Window: d.byte(), Forgotten: HLC(d.number()), now: HLC(d.number()), Database: d.stamp(), ranked: d.stamp()}
+	f, scope := d.byte(), d.byte()
+	*k = KeyState{
+		Scope: Scope(scope &^ lentUnread), Unread: scope&lentUnread != 0, Window: d.byte(), Forgotten: HLC(d.number()), now: HLC(d.number()),
+		Database: d.stamp(), ranked: d.stamp(),
+	}
 	own, r := d.stamp(), &k.Row
 	if err := r.DecodeRow(d.sized()); err != nil {
 		return err

@@ -17,6 +17,9 @@ type ReadSet struct {
 	Blind bool
 	// Local qualifies Blind: Eval does look at the View, but its write is right whatever the View lacks. That holds for an update among siblings.
 	Local bool
+	// Overwrites qualifies Blind: the operation only sets strings of up to ShortStringBytes, each with its expiry, and needs nothing of the
+	// former rows. It only saves reads: see OnlyOverwrites.
+	Overwrites bool
 	// Frequency says that the operation asks how often its keys are used. It runs at the primary, whose record decides on eviction.
 	Frequency bool
 	// Strings says that the operation reads the bytes of its strings, so detached strings are loaded with their key rows. It only saves a
@@ -38,6 +41,9 @@ type ReadSet struct {
 	// Confined qualifies Open: the operation finds more elements, but no more keys.
 	Confined bool
 }
+
+// OnlyOverwrites reports whether the key rows of a read set may stay unread.
+func (r *ReadSet) OnlyOverwrites() bool { return r.Overwrites && r.Blind && !r.Local && !r.Open }
 
 // ElementRef names one element of a key of a read set, a run of them, all of them, or their number.
 type ElementRef struct {

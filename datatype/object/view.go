@@ -131,6 +131,8 @@ type KeyState struct {
 	// Lender is set for a key that its primary has lent to another node (lend.go). It is a stamp that the primary has issued for the loan, and
 	// names the next actor among siblings, so that the primary can continue that actor. Increments continue the primary's totals.
 	Lender *Stamp
+	// Unread says that the stored row was left unread, so Row began empty. Only an overwrite may be applied or merged: see deferred.go.
+	Unread bool
 	// Track says that the view notes which elements change: see Changes.
 	Track   bool
 	changes []ElementChange

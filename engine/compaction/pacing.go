@@ -29,11 +29,21 @@ const (
 	// reclaimDuty replaces compactionDuty while the reclaimer waits. Pebble runs its compaction only when no level has a backlog, and
 	// a duty that follows the backlog never removes all of it.
 	reclaimDuty = 0.5
+	// diskScanDuty replaces scanDuty while commands wait for the disk. A scan reads far more in its time than a command does.
+	diskScanDuty = 0.05
+	settleDuty   = 0.02
 )
+
+// readCost is the time for which one read counts as using the disk. Below its limit a cloud volume answers at once, so the time that
+// passes says nothing about the share of its operations.
+const readCost = 100 * time.Microsecond
 
 // Pacer makes the workers of a store's background jobs. They take turns with commands, and rest while commands wait.
 type Pacer struct {
 	*pace.Pacer
+	Disk pace.DiskCongestion
+
+	congestion              *pace.Congestion
 	flush, compaction, scan pace.Throttle
 	reclaiming              atomic.Bool
 }
@@ -47,30 +57,53 @@ type Backlog struct {
 
 // NewPacer returns the pacer of a store. operations counts its reads and writes, and width is how many workers may run at once.
 func NewPacer(b Backlog, operations func() int64, width int) *Pacer {
-	congestion := pace.NewCongestion(operations)
-	throttle := func(least func() float64) pace.Throttle {
-		return pace.Throttle{Congestion: congestion, Least: func() float64 {
+	p := &Pacer{
+		Pacer:      pace.New(func() float64 { return shareAt(b.Fill(), b.Level0.Sublevels()) }, width),
+		congestion: pace.NewCongestion(operations),
+	}
+	throttle := func(duty func() float64) pace.Throttle {
+		return pace.Throttle{Duty: func() float64 {
 			if b.Urgent() {
 				return 1
 			}
-			return least()
+			return duty()
 		}}
 	}
-	p := &Pacer{
-		Pacer: pace.New(func() float64 { return shareAt(b.Fill(), b.Level0.Sublevels()) }, width),
-		flush: throttle(func() float64 { return flushDutyAt(b.Fill()) }),
-		scan:  throttle(func() float64 { return scanDuty }),
-	}
+	p.flush = throttle(func() float64 { return max(p.congestion.Duty(), flushDutyAt(b.Fill())) })
+	p.scan = throttle(func() float64 { return scanDutyWith(p.spare()) })
 	p.scan.Team = pace.NewTeam(width) // a move alone has up to 13 workers on a node
-	p.compaction = throttle(func() float64 {
-		duty := compactionDutyAt(b.Level0.Sublevels())
-		if p.reclaiming.Load() {
-			return max(duty, reclaimDuty)
-		}
-		return duty
-	})
+	p.compaction = throttle(func() float64 { return p.compactionDutyWith(p.spare(), b.Level0.Sublevels()) })
 	return p
 }
+
+// spare has the shares of the time for which background work may use a resource without delaying commands.
+type spare struct{ processor, disk float64 }
+
+func (p *Pacer) spare() spare { return spare{processor: p.congestion.Duty(), disk: p.Disk.Duty()} }
+
+func scanDutyWith(s spare) float64 { return min(max(s.processor, scanDuty), max(s.disk, diskScanDuty)) }
+
+func (p *Pacer) compactionDutyWith(s spare, sublevels int) float64 {
+	if p.reclaiming.Load() {
+		s.processor = max(s.processor, reclaimDuty)
+	}
+	return max(min(s.processor, s.disk), compactionDutyAt(sublevels))
+}
+
+// Settler returns the function that the settling of deferred rows calls between its steps. backlog returns the share of their limit that
+// these rows have.
+func (p *Pacer) Settler(backlog func() float64) (yield func()) {
+	w := p.Throttled(compactionWeight, &pace.Throttle{Duty: func() float64 { return max(p.congestion.Duty(), settleDutyAt(backlog())) }})
+	return w.Yield
+}
+
+// RestAfterSettling returns the pause after so many reads of the disk that have settled deferred rows.
+func (p *Pacer) RestAfterSettling(reads int, backlog float64) time.Duration {
+	duty := max(p.Disk.Duty(), settleDutyAt(backlog))
+	return time.Duration(float64(reads) * float64(readCost) * (1 - duty) / duty)
+}
+
+func settleDutyAt(backlog float64) float64 { return settleDuty + (1-settleDuty)*ramp(backlog, 0.5, 1) }
 
 func (p *Pacer) flusher() pace.Worker { return p.Throttled(flushWeight, &p.flush) }
 

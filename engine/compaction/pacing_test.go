@@ -34,9 +34,24 @@ func TestShareGrowsWithBacklog(t *testing.T) {
 
 func TestReclaimerHurriesCompactions(t *testing.T) {
 	p := NewPacer(Backlog{Level0: new(Level0), Urgent: func() bool { return false }}, func() int64 { return 0 }, 1)
-	usual := p.compaction.Least()
+	busy := spare{disk: 1}
+	usual := p.compactionDutyWith(busy, 0)
 	p.reclaiming.Store(true)
-	if hurried := p.compaction.Least(); usual != compactionDuty || hurried != reclaimDuty {
+	if hurried := p.compactionDutyWith(busy, 0); usual != compactionDuty || hurried != reclaimDuty {
 		t.Errorf("compactions get %v of the time, and %v for the reclaimer", usual, hurried)
+	}
+}
+
+func TestWorkYieldsToTheDiskButKeepsUp(t *testing.T) {
+	var p Pacer
+	idle, busyDisk := spare{processor: 1, disk: 1}, spare{processor: 1}
+	if fast, slow := scanDutyWith(idle), scanDutyWith(busyDisk); fast != 1 || slow != diskScanDuty {
+		t.Errorf("scans get %v of the time, and %v at a busy disk", fast, slow)
+	}
+	if fast, slow := p.compactionDutyWith(idle, 0), p.compactionDutyWith(busyDisk, 0); fast != 1 || slow != compactionDuty {
+		t.Errorf("compactions get %v of the time, and %v at a busy disk", fast, slow)
+	}
+	if duty := p.compactionDutyWith(busyDisk, L0Stop); duty != 1 {
+		t.Errorf("with a full level 0, compactions get %v of the time at a busy disk", duty)
 	}
 }

@@ -78,7 +78,7 @@ func HasRowCodec(key []byte) bool {
 // FoundByKey reports whether a row is usually read by its key. The neighbours of other rows are read next, so their block should be cached.
 func FoundByKey(key []byte) bool {
 	n := object.KeyRowLen(key)
-	return n == 0 || object.FoundByName(key[n]) || object.IsStringRow(key)
+	return n == 0 || key[n] < object.FirstKind || object.FoundByName(key[n]) // string rows and deferred rows precede the elements
 }
 
 // DataSlot returns the slot of a data row.

@@ -79,16 +79,15 @@ func nextDuty(duty float64, before, now reading) float64 {
 
 // Throttle makes a kind of workers rest between their turns while commands wait.
 type Throttle struct {
-	Congestion *Congestion
-	// Least returns the duty that the workers need in order to keep up, above 0 and up to 1.
-	Least func() float64
+	// Duty returns the share of the time for which the workers may run now, above 0 and up to 1.
+	Duty func() float64
 	// Team makes the duty a limit for all workers together. With nil, each worker has the whole duty.
 	Team *Team
 }
 
 // rest returns the pause after a turn.
 func (t *Throttle) rest(worked time.Duration) time.Duration {
-	duty, worked := max(t.Congestion.Duty(), t.Least()), min(worked, longestStep)
+	duty, worked := t.Duty(), min(worked, longestStep)
 	rest := time.Duration(float64(worked) * (1 - duty) / duty)
 	if t.Team != nil && duty < 1 {
 		return max(rest, t.Team.charge(worked, duty))

@@ -28,12 +28,10 @@ func TestDutyFollowsWaitingCommands(t *testing.T) {
 	}
 }
 
-func TestThrottledWorkerGetsItsLeastDuty(t *testing.T) {
+func TestThrottledWorkerGetsItsDuty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const steps, step = 10, time.Millisecond
-		congested := NewCongestion(func() int64 { return 0 })
-		congested.duty = 0
-		w := new(Pacer).Throttled(1, &Throttle{Congestion: congested, Least: func() float64 { return 0.25 }})
+		w := new(Pacer).Throttled(1, &Throttle{Duty: func() float64 { return 0.25 }})
 		began := time.Now()
 		for range steps {
 			<-time.After(step)
@@ -53,8 +51,7 @@ func TestTeamSharesItsDuty(t *testing.T) {
 	}{{1, 1, 0.25, 0.25}, {12, 1, 0.25, 0.25}, {12, 4, 0.25, 1}, {2, 16, 0.25, 0.5}, {12, 1, 1, 12}} {
 		synctest.Test(t, func(t *testing.T) {
 			const period, turn = 10 * time.Second, time.Millisecond
-			congested := &Congestion{last: reading{at: time.Now().Add(time.Hour)}}
-			throttle := Throttle{Congestion: congested, Least: func() float64 { return c.duty }, Team: NewTeam(c.processors)}
+			throttle := Throttle{Duty: func() float64 { return c.duty }, Team: NewTeam(c.processors)}
 			var turns atomic.Int64
 			var workers sync.WaitGroup
 			for range c.workers {

@@ -113,6 +113,24 @@ func (c *Cache) Delete(key []byte) {
 	s.mu.Unlock()
 }
 
+// Has reports whether anything is known of key. It counts as no use of the row.
+func (c *Cache) Has(key []byte) bool {
+	s, tag := c.at(key)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.has(tag, key)
+}
+
+// Forget forgets the row under key.
+func (c *Cache) Forget(key []byte) {
+	s, tag := c.at(key)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i, ok := s.find(tag, key); ok {
+		s.drop(i)
+	}
+}
+
 // DropRange forgets the rows under keys in [lo, hi). It looks at every entry.
 func (c *Cache) DropRange(lo, hi []byte) { c.each(func(s *shard) { s.dropRange(lo, hi) }) }
 

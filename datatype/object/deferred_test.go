@@ -1,0 +1,68 @@
+package object
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// overwritten returns the state of a key after a SET. If unread is set, the SET goes through a deferred row.
+func overwritten(t *rapid.T, former *KeyState, s Stamp, unread bool) KeyState {
+	k := copyState(former)
+	if unread {
+		k = KeyState{Database: former.Database, AllElements: true, Unread: true}
+	}
+	var mu Mutation
+	mu.Set(0, []byte("100"), 0)
+	k.Look(s.HLC)
+	for i := range mu.Changes {
+		k.Apply(&mu.Changes[i], s)
+	}
+	if !unread {
+		return k
+	}
+	d := Deferral{Row: k.Row.AppendRow(nil), Former: former.Row.AppendRow(nil)}
+	if !IsOverwrite(d.Row) {
+		t.Fatalf("the row of a SET cannot be deferred: %+v", k.Row)
+	}
+	row, err := d.Resolve(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resolved := KeyState{Database: former.Database, AllElements: true}
+	if err := resolved.Row.DecodeRow(row); err != nil {
+		t.Fatal(err)
+	}
+	return resolved
+}
+
+// Another replica misses a SET, and continues its total. The SET resets the earlier part of that total, whether it has read the key or not.
+func TestUnreadOverwriteResetsCounters(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld(t)
+		w.run(20, true, func(r *replica) {
+			mu := w.anyChanges(r, false)
+			w.do(r, &mu)
+		})
+		writer, other := w.rs[0], w.rs[1]
+		var add Mutation
+		add.Add(0, 5)
+		w.do(other, &add)
+		w.exchangeAll()
+
+		s := w.stamp(writer)
+		other.last = max(other.last, s.HLC)
+		last := w.do(other, &add).stamp
+		var shown []string
+		for _, unread := range []bool{false, true} {
+			k, in := overwritten(t, &writer.k, s, unread), sentState(t, &other.k)
+			if _, err := k.Merge(&in); err != nil {
+				t.Fatal(err)
+			}
+			shown = append(shown, visible(&k, last.HLC))
+		}
+		if shown[0] != shown[1] {
+			t.Fatalf("the key shows %s after a read, and %s without a read", shown[0], shown[1])
+		}
+	})
+}

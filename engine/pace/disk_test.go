@@ -1,0 +1,39 @@
+package pace
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestDiskDutyFollowsWaitingReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c DiskCongestion
+		c.Duty()
+		for _, step := range []struct {
+			name        string
+			lasts       time.Duration
+			fast, slow  int // reads in each sample
+			least, most float64
+			limit       bool
+		}{
+			{"fast reads", time.Minute, 100, 0, 1, 1, false},
+			{"a few slow reads", time.Minute, 300, fewSlowReads + 1, 1, 1, false},
+			{"a short queue", time.Second, 50, 50, 0, 0.1, false},
+			{"a lasting queue", time.Minute, 50, 50, 0, 0.01, true},
+			{"fast reads again", diskRecovery / 2, 100, 0, 0.4, 0.6, false},
+			{"no reads", time.Second, 0, 0, 1, 1, false},
+		} {
+			for range step.lasts / sampleEvery {
+				for i := range step.fast + step.slow {
+					c.Waited(slowRead + time.Duration(i-step.fast))
+				}
+				<-time.After(sampleEvery)
+				c.Duty()
+			}
+			if duty, queued := c.Duty(), c.Queued(); duty < step.least || duty > step.most || queued > 0.5 != step.limit {
+				t.Errorf("after %s, the duty is %.2f, and reads have queued for %.2f of the time", step.name, duty, queued)
+			}
+		}
+	})
+}
