@@ -134,6 +134,7 @@ func (r *Restoring) adopt(out *Restored, o engine.Options) error {
 	o.RowCacheBytes, o.BlockCacheBytes, o.DiskReserve = -1, 8<<20, -1
 	m := out.Manifest
 	a := engine.Adoption{Node: out.Node, Secret: m.Secret, Ceiling: m.Ceiling, Change: func(s *engine.Store) error { return r.change(s, out) }}
+	a.Finished = m.Version > manifestVersionOf08
 	return engine.Adopt(r.Dir, a, o)
 }
 

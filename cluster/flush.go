@@ -170,7 +170,7 @@ func (j *Joint) planFlushLocked() {
 // flushesAllLocked reports whether a joint flush leaves no key in any database.
 func (j *Joint) flushesAllLocked() bool {
 	n := j.node
-	known := n.counts.Complete() && len(j.parts) == len(n.partitions)
+	known := n.counts.Complete() && n.counts.Deferred.Rows() == 0 && len(j.parts) == len(n.partitions)
 	for db := range uint8(object.DBCount) {
 		if !j.flush.Has(db) && (!known || n.counts.Keys(db) > 0) {
 			return false
@@ -398,7 +398,7 @@ func (f *occupancyFinder) occupied(r *ring.Ring, p *partition) object.DBSet {
 // occupiedLocked returns the databases that may have keys at this node. It trusts the counts only if the partition is at rest, and its last
 // batch is durable: a crash could undo a deletion.
 func (f *occupancyFinder) occupiedLocked(r *ring.Ring, p *partition) (dbs object.DBSet) {
-	if !p.open.Load() || p.dark || p.inventory.Counting() || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
+	if !p.open.Load() || p.dark || p.inventory.Counting() || p.inventory.Deferred() > 0 || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
 		return inventory.AllDBs
 	}
 	slots := r.SlotsPerPartition()

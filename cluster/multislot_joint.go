@@ -68,8 +68,9 @@ func (j *Joint) prefetch() {
 	f := &j.node.prefetcher
 	u := f.idleUpcoming()
 	reads := j.Op.Reads()
+	need := NeedOf(reads.HeadsSuffice(), reads.OnlyOverwrites())
 	for i, ref := range reads.Keys[:len(j.Slots)] {
-		u.AddKeyRow(ref, j.Slots[i], reads.HeadsSuffice())
+		u.Add(ref, j.Slots[i], need)
 		if u.n == UpcomingKeys {
 			f.keys(u)
 		}
@@ -87,7 +88,7 @@ func (j *Joint) place() error {
 	}
 	j.DropsRows, j.Flushes = false, nil // of an earlier try
 	if j.All {
-		j.Keyspace = keyspace.Locked{Keys: n.keys, SlotOf: j.SlotOf, Tombstone: func(slot object.Slot, db uint8) object.Stamp {
+		j.Keyspace = keyspace.Locked{Keys: n.keys, SlotOf: j.SlotOf, Settle: n.counter.SettleAllLocked, Tombstone: func(slot object.Slot, db uint8) object.Stamp {
 			return n.partitions.of(slot).tombstoneLocked(db)
 		}}
 		for i := range n.partitions {

@@ -130,7 +130,7 @@ func (p *partition) applied() uint64 {
 
 func (r *slotReplica) prefetchReads(s *readScratch, slots []wire.SlotRead) {
 	for i := range slots {
-		s.upcoming.AddKeyRow(slots[i].Keys[0], slots[i].Slot, !slots[i].States)
+		s.upcoming.Add(slots[i].Keys[0], slots[i].Slot, NeedOf(!slots[i].States, false))
 	}
 	r.prefetcher.rows(&s.upcoming)
 	for i := range slots {
@@ -244,7 +244,7 @@ func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multi
 	batches := s.batches[:0]
 	for i := range m.Steps {
 		if i%UpcomingKeys == 0 {
-			r.prefetchSteps(&s.upcoming, m.Attempt, m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
+			r.prefetchSteps(&s.upcoming, m, m.Steps[i:min(i+UpcomingKeys, len(m.Steps))])
 		}
 		p := r.partitions.of(m.Steps[i].Slot)
 		if !p.open.Load() {
@@ -301,7 +301,7 @@ func (r *slotReplica) Drop(drops []wire.SlotDrop) {
 	}
 }
 
-func (r *slotReplica) prefetchSteps(u *Upcoming, attempt object.Stamp, steps []wire.SlotStep) {
+func (r *slotReplica) prefetchSteps(u *Upcoming, m *wire.MultiStep, steps []wire.SlotStep) {
 	var room [UpcomingKeys]*partition
 	parts := room[:len(steps)]
 	for i := range steps {
@@ -311,13 +311,13 @@ func (r *slotReplica) prefetchSteps(u *Upcoming, attempt object.Stamp, steps []w
 	for i := range steps {
 		switch step := &steps[i]; {
 		case len(step.Keys) > 0:
-			u.AddKeyRow(step.Keys[0].Ref, step.Slot, step.Kind == wire.SlotOverwrite)
+			u.Add(step.Keys[0].Ref, step.Slot, NeedOf(step.Kind == wire.SlotOverwrite, m.Unread))
 		case step.Kind != wire.SlotApply:
 		case step.Entry != nil:
-			u.AddKeyRow(step.Entry.Keys[0], step.Slot, true)
+			u.Add(step.Entry.Keys[0], step.Slot, NeedOf(true, wire.OnlyOverwrites(step.Entry.Rows)))
 		case parts[i].mu.TryLock():
-			if e := parts[i].core.SpanEntry(attempt, step.Slot); e != nil && len(e.Keys) > 0 {
-				u.AddKeyRow(e.Keys[0], step.Slot, true)
+			if e := parts[i].core.SpanEntry(m.Attempt, step.Slot); e != nil && len(e.Keys) > 0 {
+				u.Add(e.Keys[0], step.Slot, NeedOf(true, wire.OnlyOverwrites(e.Rows)))
 			}
 			parts[i].mu.Unlock()
 		}

@@ -233,6 +233,7 @@ func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
 		n.done.Go(func() { d.sweep(ctx) })
 	}
 	n.done.Go(func() { n.counter.Run(ctx, n.warmer.Tiered(), n.evictor.Wake) })
+	n.done.Go(func() { n.counter.Settle(ctx) })
 	if !n.hints.known() {
 		n.done.Go(func() { n.hints.countAll(ctx, n.log) })
 	}
@@ -295,6 +296,9 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 		opts.IsCold = func(key []byte) bool { return n.warmer.IsCold(key, &n.done) }
 	}
 	opts.PackedHead, opts.StringHead = n.warmer.PackedHead, o.StringHead
+	opts.Defers = n.counter.DefersKeyLocked
+	keepsSiblings := o.KeepsSiblings
+	n.warmer.Defers = func(name []byte) bool { return n.counter.Defers() && (keepsSiblings == nil || !keepsSiblings(name)) }
 	if o.UseHeads != nil {
 		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
 	}

@@ -22,17 +22,35 @@ type Upcoming struct {
 	n     int
 	refs  [UpcomingKeys]object.KeyRef
 	slots [UpcomingKeys]object.Slot
-	heads [UpcomingKeys]bool
+	needs [UpcomingKeys]Need
 	rows  [UpcomingKeys][]byte // their engine keys
 }
 
-// Add adds a key, if there is room.
-func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot) { u.AddKeyRow(ref, slot, false) }
+// Need is how much of a key row an operation reads.
+type Need uint8
 
-// AddKeyRow is Add for an operation that may need only the key's head: see object.ReadSet.Heads.
-func (u *Upcoming) AddKeyRow(ref object.KeyRef, slot object.Slot, headSuffices bool) {
+// The needs.
+const (
+	NeedRow  Need = iota
+	NeedHead      // see object.ReadSet.Heads
+	NeedNone      // as NeedHead, unless the node defers overwrites: see object.ReadSet.Overwrites
+)
+
+// NeedOf returns the need of an operation.
+func NeedOf(headSuffices, overwrites bool) Need {
+	switch {
+	case overwrites:
+		return NeedNone
+	case headSuffices:
+		return NeedHead
+	}
+	return NeedRow
+}
+
+// Add adds a key, if there is room.
+func (u *Upcoming) Add(ref object.KeyRef, slot object.Slot, need Need) {
 	if u.n < UpcomingKeys && slot < object.SlotCount && len(ref.Name) <= maxUpcomingName {
-		u.refs[u.n], u.slots[u.n], u.heads[u.n] = ref, slot, headSuffices
+		u.refs[u.n], u.slots[u.n], u.needs[u.n] = ref, slot, need
 		u.n++
 	}
 }
@@ -61,15 +79,21 @@ func (f *prefetcher) keys(u *Upcoming) {
 
 // rows is keys without the cores of the partitions.
 func (f *prefetcher) rows(u *Upcoming) {
-	if u.n > 0 {
-		for i, slot := range u.slots[:u.n] {
-			prefetch.Of(f.partitions.of(slot))
-			if u.heads[i] { // most such operations are writes
-				f.counts.Prefetch(slot, u.refs[i].DB)
-			}
-			u.rows[i] = object.AppendRowKey(append(u.rows[i][:0], f.warmer.Prefix(u.heads[i])...), f.secret, slot, u.refs[i], nil)
+	n := 0
+	for i, slot := range u.slots[:u.n] {
+		prefetch.Of(f.partitions.of(slot))
+		if u.needs[i] == NeedNone && f.warmer.Defers(u.refs[i].Name) {
+			continue
 		}
-		f.store.Prefetch(u.rows[:u.n])
+		headSuffices := u.needs[i] != NeedRow
+		if headSuffices { // most such operations are writes
+			f.counts.Prefetch(slot, u.refs[i].DB)
+		}
+		u.rows[n] = object.AppendRowKey(append(u.rows[n][:0], f.warmer.Prefix(headSuffices)...), f.secret, slot, u.refs[i], nil)
+		n++
+	}
+	if n > 0 {
+		f.store.Prefetch(u.rows[:n])
 	}
 	clear(u.refs[:u.n])
 	u.n = 0
@@ -90,11 +114,11 @@ func (f *prefetcher) messages(ms []wire.Message) {
 		switch m := m.(type) {
 		case *wire.Write:
 			if len(m.Rows) > 0 {
-				u.AddKeyRow(m.Rows[0].Ref, m.Slot, true)
+				u.Add(m.Rows[0].Ref, m.Slot, NeedOf(true, m.OnlyOverwrites()))
 			}
 		case *wire.Read:
 			if len(m.Keys) > 0 {
-				u.AddKeyRow(m.Keys[0].Ref, m.Slot, true)
+				u.Add(m.Keys[0].Ref, m.Slot, NeedHead)
 			}
 		}
 	}

@@ -45,6 +45,9 @@ type Usage struct {
 
 	IndexBytes      uint64 `json:"index_bytes,omitempty"`       // the memory that the filters and indexes of all keys need
 	IndexLimitBytes uint64 `json:"index_limit_bytes,omitempty"` // up to which all of them are kept in memory
+
+	// DiskLimitMille is the share of the window in which commands have waited for the disk's queue.
+	DiskLimitMille uint64 `json:"disk_limit_permille,omitempty"`
 }
 
 // Strained reports whether the node could not keep up with its clients, for longer than a burst: commands waited for admission during
@@ -52,6 +55,9 @@ type Usage struct {
 func (u *Usage) Strained() bool {
 	return u.BacklogMille > 250 || u.Overloaded > u.Operations/100
 }
+
+// DiskIsLimit reports whether commands have waited for the disk's queue during a quarter of the window.
+func (u *Usage) DiskIsLimit() bool { return u.DiskLimitMille > 250 }
 
 // TierUsage is a node's use of tiered storage. It is zero on a node without a tier. Counts are totals since the node's start.
 type TierUsage struct {
@@ -72,7 +78,7 @@ func (u *Usage) fields() []*uint64 {
 		&u.Tier.LimitBytes, &u.Tier.LocalBytes, &u.Tier.RemoteBytes, &u.Tier.CacheHits, &u.Tier.CacheMisses, &u.Tier.Requests, &u.Tier.Faulty,
 		&u.BacklogMille,
 		&u.Millicores, &u.CPUGroup, &u.CPUSet, &u.FullWindowMillis, &u.AfterMove, &u.HotPartition, &u.HotOperations, &u.StrainMillicores,
-		&u.IndexBytes, &u.IndexLimitBytes,
+		&u.IndexBytes, &u.IndexLimitBytes, &u.DiskLimitMille,
 	}
 }
 

@@ -69,6 +69,7 @@ func (n *Node) collectors(memoryLimit int64) []prometheus.Collector {
 	all := []prometheus.Collector{
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		collector{"rondo_", "", n.ownFigures},
+		collector{"rondo_", "", n.countFigures},
 		collector{"rondo_store_", "", func() []figure { return storeFigures(n.store.Metrics()) }},
 		collector{"rondo_tier_", "", func() []figure { return tierFigures(n.store) }},
 		collector{"rondo_capacity_", "", func() []figure { return adviceFigures(n.api.Advice(context.Background())) }},
@@ -111,6 +112,16 @@ func (n *Node) ownFigures() []figure {
 		figureOf("backup_configured", "1 if backup.to is set.", b2i(backups.Configured))}
 }
 
+// countFigures returns what the counts of keys lack.
+func (n *Node) countFigures() []figure {
+	c := n.core.Counting()
+	return []figure{
+		figureOf("keys_estimated", "1 while this node's counts of keys lack deferred writes, or keys that it is still counting.", b2i(c.Estimated)),
+		figureOf("deferred_writes", "Overwrites that are stored, but whose former rows were not read yet.", c.Deferred),
+		figureOf("deferred_writes_limit", "Number of deferred writes from which overwrites wait for the disk.", c.DeferredLimit),
+	}
+}
+
 func clockFigures(t hlc.Times) []figure {
 	return []figure{
 		figureOf("offset_seconds", "How far this machine's clock is ahead of the cluster's time; negative if it is behind.", float64(t.WallAhead())/1000),
@@ -133,6 +144,7 @@ func storeFigures(m engine.Metrics) []figure {
 		figureOf("row_cache_misses_total", "Reads that the row cache could not answer.", m.RowCache.Misses),
 		figureOf("unlocked_disk_reads_total", "Reads that waited for the disk before their partition was locked.", m.Warmed),
 		figureOf("locked_disk_reads_total", "Reads that waited for the disk while their partition was locked.", m.LockedMisses),
+		figureOf("disk_queued_ratio", "Share of about the last 30 s in which the reads of commands waited in the disk's queue.", m.DiskQueued),
 		figureOf("key_read_bytes_total", "Bytes that reads by key fetched from table files, including files in the page cache.", m.KeyReadBytes),
 		figureOf("row_cache_bytes", "Bytes of rows in the row cache.", m.RowCache.Bytes),
 		figureOf("row_cache_entries", "Rows in the row cache.", m.RowCache.Entries),

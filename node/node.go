@@ -377,6 +377,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		ProbeTier:         tierProbe(n.store),
 		UseHeads:          engine.Warmer{Store: n.store}.UseHeads,
 		StringHead:        engine.Warmer{Store: n.store}.StringHead,
+		Deferrer:          engine.Deferrer{Store: n.store},
 		PackedHead:        engine.Warmer{Store: n.store}.PackedHead,
 		ReadRange:         n.store.ReadRange,
 		Writable:          n.store.Writable,

@@ -109,7 +109,8 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		Version: n.version, ConfigFile: cfg.File, SpoolDir: engine.DirOf(n.store).Anchor(),
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {
-			return slices.Concat(startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics())), infoLines("tier_", tierFigures(n.store)), n.outboxInfo())
+			return slices.Concat(infoLines("", n.countFigures()), startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics())),
+				infoLines("tier_", tierFigures(n.store)), n.outboxInfo())
 		},
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
 		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,

@@ -24,12 +24,13 @@ type entry struct {
 	cmd *resp.Command // for a container with the subcommands that COMMAND lists
 
 	// For commands on keys.
-	onKeys  [2]executor.Command // by mode
-	split   command.Split
-	hits    command.Hits
-	use     command.Use
-	heads   bool
-	timeout command.Timeout // of a command that waits when there is nothing yet; nil for others
+	onKeys     [2]executor.Command // by mode
+	split      command.Split
+	hits       command.Hits
+	use        command.Use
+	heads      bool
+	overwrites func(args int) bool // may be nil
+	timeout    command.Timeout     // of a command that waits when there is nothing yet; nil for others
 
 	readOnlyForm *entry // of EVAL, EVALSHA and FCALL; nil for others
 
@@ -65,7 +66,7 @@ const dispatchSlots = 2048 // a power of two, at least four times the commands
 func newDispatchTable(onKeys [2]command.Table, others []row) (*dispatchTable, error) {
 	entries := make(map[string]*entry)
 	for name, c := range onKeys[plainMode] {
-		e := &entry{cmd: c.Facts, split: c.Split, hits: c.Hits, use: c.Use, heads: c.Heads, timeout: c.Timeout}
+		e := &entry{cmd: c.Facts, split: c.Split, hits: c.Hits, use: c.Use, heads: c.Heads, overwrites: c.Overwrites, timeout: c.Timeout}
 		for m := range e.onKeys {
 			e.onKeys[m] = executor.Command{Facts: c.Facts, Parse: onKeys[m][name].Parse, Split: c.Split}
 		}

@@ -176,8 +176,10 @@ func matches(pattern, name []byte) bool {
 func (s *session) nodeError(err error) resp.Value { return s.srv.nodeError(err, s.port) }
 
 func (s *Server) nodeError(err error, port mode) resp.Value {
-	if errors.Is(err, keyspace.ErrCounting) {
-		return resp.Error(keyspace.ErrCounting.Error()).Value()
+	for _, reply := range []error{keyspace.ErrCounting, keyspace.ErrSettling} {
+		if errors.Is(err, reply) {
+			return resp.Error(reply.Error()).Value()
+		}
 	}
 	return s.executors.ResultOf(err, port == clusterMode).Reply
 }

@@ -24,7 +24,7 @@ func (s *session) prefetch(cmds [][][]byte) int {
 		e := s.srv.table.find(args[0])
 		if at := e.firstKey(args); at > 1 || at == 1 && (i == 0 || !sameKey(cmds[i-1], args)) {
 			ref := object.KeyRef{DB: s.db, Name: args[at]}
-			u.AddKeyRow(ref, s.srv.opt.Layout.Slot(ref), e.heads)
+			u.Add(ref, s.srv.opt.Layout.Slot(ref), cluster.NeedOf(e.heads, e.overwrites != nil && e.overwrites(len(args))))
 		}
 	}
 	s.srv.node.Prefetch(u)

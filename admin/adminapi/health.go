@@ -76,6 +76,7 @@ func Judge(p *Ring) Health {
 	j.change()
 	j.leavingOutboxes()
 	j.clocks(p.Members)
+	j.busyDisks(p.Members)
 	j.certificates(p.Members, false)
 	return j.Health
 }
@@ -114,6 +115,7 @@ func (j *judgement) withoutRing() {
 		j.find(Healthy, standaloneText, "")
 		if j.p.Local != nil {
 			j.clocks([]Member{*j.p.Local})
+			j.busyDisks([]Member{*j.p.Local})
 			j.certificates([]Member{*j.p.Local}, false)
 		}
 	case StateWaiting:
@@ -276,6 +278,14 @@ func (j *judgement) liveMembers(members []Member) {
 	}
 	if some := where(live, func(m *Member) bool { return m.BackupProblem != "" }); len(some) > 0 { // clients are served all the same
 		j.find(Healthy, some[0].BackupProblem+" The schedule runs on "+j.names(some[:1])+".", "")
+	}
+}
+
+// busyDisks finds disks at their limit. They leave the verdict alone, so that a rolling restart can replace them.
+func (j *judgement) busyDisks(members []Member) {
+	if some := where(members, func(m *Member) bool { return m.DiskIsLimit }); len(some) > 0 {
+		j.find(Healthy, j.subject(some, "is", "are")+" limited by the disk: commands wait for reads.",
+			"Raise the disk's operations a second, or add memory or nodes: rondo admin advise")
 	}
 }
 

@@ -216,3 +216,13 @@ func TestOnlyServingReplicasCount(t *testing.T) {
 		}
 	}
 }
+
+func TestJudgeNamesADiskAtItsLimit(t *testing.T) {
+	cluster := ringOf(3)
+	cluster.Members[1].DiskIsLimit = true
+	for _, p := range []*Ring{cluster, {State: StateStandalone, Local: &cluster.Members[1]}} {
+		if h := Judge(p); h.Verdict != Healthy || !strings.Contains(strings.Join(h.Reasons, " "), "n2 (h:2) is limited by the disk") {
+			t.Errorf("%+v", h)
+		}
+	}
+}

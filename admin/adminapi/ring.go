@@ -158,6 +158,7 @@ type Member struct {
 	Tier TierState `json:"tier,omitempty"` // empty without a tier
 
 	BackupProblem string `json:"backup_problem,omitempty"` // as in NodeStats
+	DiskIsLimit   bool   `json:"disk_is_limit,omitempty"`  // as in NodeStats
 
 	Outboxes []Outbox `json:"outboxes,omitempty"` // as in NodeStats
 

@@ -36,6 +36,9 @@ type NodeStats struct {
 	Damaged           bool   `json:"damaged"`             // the store has found unreadable data since the start
 	Unrepaired        bool   `json:"unrepaired"`          // some damaged rows are not replaced, and no other node can send them now
 
+	// DiskIsLimit says that the reads of commands have waited in the disk's queue for most of about the last 30 s.
+	DiskIsLimit bool `json:"disk_is_limit,omitempty"`
+
 	// ClosedPartitions is how many partitions the node does not serve, because it cannot read their state.
 	ClosedPartitions int `json:"partitions_closed,omitempty"`
 

@@ -173,7 +173,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 		// Damage that was repaired is no fault any more.
 		m.Starting, m.Unwritable, m.Damaged, m.ClosedPartitions = n.Starting, n.Unwritable, n.Unrepaired, n.ClosedPartitions
 		m.MovesIdleSeconds, m.Tier, m.ClockAheadMs, m.TimeUnconfirmed = n.MovesIdleSeconds, n.Tier.State, n.ClockAheadMs, n.TimeUnconfirmed
-		m.BackupProblem, m.Files = n.BackupProblem, n.Files
+		m.BackupProblem, m.Files, m.DiskIsLimit = n.BackupProblem, n.Files, n.DiskIsLimit
 		if !n.Starting {
 			m.Usage, m.Outboxes = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}, n.Outboxes
 		}

@@ -144,6 +144,7 @@ func (api *API) sample() adminapi.NodeStats {
 	n := adminapi.NodeStats{
 		ID: member.HexID(id), Incarnation: uint64(inc), Starting: true, MemoryLimitBytes: api.node.MemoryLimit, DiskBytes: store.DiskBytes,
 		Unwritable: unwritableText(api.node.Store.Writable()), Damaged: store.QuarantinedRows > 0 || store.DamagedBlocks > 0,
+		DiskIsLimit: store.DiskIsLimit(),
 	}
 	if store.DiskFreeBytes < unknownFreeBytes {
 		n.DiskFreeBytes = max(store.DiskFreeBytes, 0)

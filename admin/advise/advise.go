@@ -383,6 +383,8 @@ func (a *advisor) mustStay() string {
 			return fmt.Sprintf("the tier of node %s is unreachable or stuck", m.name())
 		case m.Strained():
 			return m.strainText()
+		case m.DiskIsLimit():
+			return fmt.Sprintf("commands wait for the disk of node %s", m.name())
 		case m.WindowMillis < m.windowPart(shrinkPercent):
 			return fmt.Sprintf("node %s has been measured for only %s of the required %s", m.name(), millisText(m.WindowMillis), millisText(m.windowPart(shrinkPercent)))
 		}

@@ -395,3 +395,13 @@ func TestLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestDiskAtItsLimitKeepsTheNodes(t *testing.T) {
+	for mille, want := range map[uint64]string{100: Remove, 400: Keep} {
+		a := Give(usualFacts(5, 3, func(f *Facts) { f.Members[2].DiskLimitMille = mille }), DefaultLimits())
+		named := slices.ContainsFunc(a.Reasons, func(r Reason) bool { return r.Code == "disk-speed" })
+		if a.Action != want || named != (want == Keep) {
+			t.Errorf("at %d in a thousand: %s, %v", mille, a.Action, a.Reasons)
+		}
+	}
+}

@@ -72,6 +72,10 @@ func (a *advisor) warnOfMembers() {
 		case m.FreeBytes > 0 && m.FreeBytes < m.ReserveBytes:
 			a.say("disk-full", "node %s refuses writes: its disk has %s free, and disk.reserve is %s", m.name(), bytesText(float64(m.FreeBytes)), bytesText(float64(m.ReserveBytes)))
 		}
+		if m.known() && m.DiskIsLimit() {
+			a.say("disk-speed", "commands have waited for the disk of node %s during %s of the time. Raise the disk's operations a second, or add memory or nodes",
+				m.name(), percent(float64(m.DiskLimitMille)/1000))
+		}
 		if _, ok := a.f.PerDC[m.DC]; !ok && len(a.f.PerDC) > 0 && !m.Leaving {
 			a.say("no-copies", "node %s holds no data, because datacenter %q has no replicas in replicas-by-dc", m.name(), m.DC)
 		}

@@ -71,9 +71,10 @@ func (u *Meter) take(at time.Time, core *cluster.Node, wait time.Duration) {
 	busy, _ := machine.CPUTime() // where the system does not tell, it stays 0
 	r, moves := core.Ring(), core.Mover().Status()
 	clearing := moves.Left > 0 && moves.Idle(at) < peakSpan // a wait for a dead node is no load
+	store := u.store.Metrics()
 	now := reading{
 		at: at, busy: busy, wait: wait, operations: core.PartitionOperations(), overloaded: core.Stats().Overloaded,
-		epoch: r.Epoch(), moving: r.Stage() != ring.Stable || clearing,
+		epoch: r.Epoch(), moving: r.Stage() != ring.Stable || clearing, diskLimit: store.DiskIsLimit(),
 	}
 	var keys int64
 	for _, db := range core.Keyspace().Databases() {

@@ -29,18 +29,20 @@ type reading struct {
 	wait       time.Duration // for admission
 	epoch      ring.Epoch
 	moving     bool // the node copies data, or deletes data that has moved
+	diskLimit  bool // commands wait for the disk's queue
 }
 
 // sample is the difference between two readings.
 type sample struct {
 	took, busy            time.Duration
 	done, overloaded      uint64
-	backlog               bool
+	backlog, diskLimit    bool
 	hotPartition, hotDone uint64
 }
 
 func (r reading) since(old reading) sample {
 	s := sample{took: r.at.Sub(old.at), busy: r.busy - old.busy, overloaded: r.overloaded - old.overloaded, backlog: r.wait > longWait}
+	s.diskLimit = r.diskLimit
 	for p := range min(len(r.operations), len(old.operations)) {
 		done := r.operations[p] - min(r.operations[p], old.operations[p])
 		s.done += done
@@ -109,12 +111,15 @@ func (w *window) report(out *cluster.Usage) {
 		return
 	}
 	var took time.Duration
-	backlogs, hot := 0, map[uint64]uint64{}
+	backlogs, diskLimits, hot := 0, 0, map[uint64]uint64{}
 	for _, s := range w.samples {
 		took += s.took
 		out.Operations, out.Overloaded = out.Operations+s.done, out.Overloaded+s.overloaded
 		if s.backlog {
 			backlogs++
+		}
+		if s.diskLimit {
+			diskLimits++
 		}
 		hot[s.hotPartition] += s.hotDone
 		if done := hot[s.hotPartition]; done > out.HotOperations {
@@ -123,6 +128,7 @@ func (w *window) report(out *cluster.Usage) {
 	}
 	mille := func(cores float64) uint64 { return uint64(math.Round(1000 * min(1, cores/float64(max(1, out.Cores))))) }
 	out.WindowMillis, out.BacklogMille = natural(took.Milliseconds()), uint64(1000*backlogs/len(w.samples))
+	out.DiskLimitMille = uint64(1000 * diskLimits / len(w.samples))
 	out.BusyMille, out.PeakMille = mille(busyCores(w.samples)), mille(w.peakCores())
 }
 

@@ -35,10 +35,10 @@ func TestUsageWindow(t *testing.T) {
 	f := newFeed(5 * time.Minute)
 	f.run(35, 0.1)
 	f.run(1, 1)
-	f.now.wait = 2 * longWait
+	f.now.wait, f.now.diskLimit = 2*longWait, true
 	want := cluster.Usage{
 		Cores: 2, WindowMillis: 300_000, FullWindowMillis: 300_000, BusyMille: 65, PeakMille: 500, Operations: 3000, Overloaded: 30,
-		BacklogMille: 200, HotPartition: 1, HotOperations: 2100,
+		BacklogMille: 200, DiskLimitMille: 200, HotPartition: 1, HotOperations: 2100,
 	}
 	if got := f.run(6, 0.1); got != want {
 		t.Errorf("%+v, want %+v", got, want)

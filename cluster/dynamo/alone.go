@@ -96,7 +96,9 @@ func (dp *dispatcher) runHere(r *request.Call, reads *object.ReadSet, load func(
 	for {
 		r.Steps.ReadOnly, r.InEvaluation = !r.Write, true
 		var stamp object.Stamp
+		r.Steps.Overwritten = dp.Overwritten(reads)
 		err := load()
+		r.Steps.Overwritten = 0
 		if err == nil {
 			stamp, err = eval.Run(r, dp.Env, reads)
 		}

@@ -31,8 +31,8 @@ type FastPath struct {
 	replies  spares[fastReply]
 
 	step    local.Memory
-	request request.Request // evaluates overwrites, because their own requests are not in the processor's caches
-	theirs  object.KeyState // a peer's row
+	request request.Request    // evaluates overwrites, because their own requests are not in the processor's caches
+	theirs  [1]object.KeyState // a peer's row
 	key     [1]object.KeyRef
 	ready   Ready
 }

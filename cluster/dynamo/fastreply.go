@@ -106,7 +106,7 @@ func (f *FastPath) storeRow(p *Partition, m *wire.Write, op request.Op) (stored 
 		}
 		stored = f.store(p) == nil
 	}
-	f.theirs.Row = object.KeyRow{}
+	f.theirs[0].Row = object.KeyRow{}
 	f.step.Local.Release()
 	f.takeBack(p, former)
 	return stored
@@ -114,11 +114,13 @@ func (f *FastPath) storeRow(p *Partition, m *wire.Write, op request.Op) (stored 
 
 // mergeRow puts the merged row into the batch. If it returns false, the batch is empty.
 func mergeRow(f *FastPath, en *local.Env, m *wire.Write) bool {
-	theirs, row, s := &f.theirs, &m.Rows[0], &f.step.Bufs
+	theirs, row, s := &f.theirs[0], &m.Rows[0], &f.step.Bufs
 	if rows.DecodeInto(theirs, row) != nil {
 		return false
 	}
+	s.Overwritten = local.OverwrittenBy(m, f.theirs[:])
 	k := loadOwn(f, en, m.Slot, row.Ref, theirs.Row.Tombstone)
+	s.Overwritten = 0
 	if k == nil {
 		return false
 	}

@@ -112,7 +112,9 @@ func (w *fastWrite) begin(f *FastPath, p *Partition, now timing.Time, reads *obj
 
 // evaluate puts the new row into the message.
 func (w *fastWrite) evaluate(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
+	r.Steps.Overwritten = en.Overwritten(reads)
 	k := loadRow(en, &r.Exec, &r.Steps, r.Slot, reads)
+	r.Steps.Overwritten = 0
 	if k == nil {
 		return false
 	}

@@ -221,3 +221,6 @@ func (p *Partition) RegisterEmpty() bool {
 // Owners are found quiet at different times, so rival leaders can pass an uncommitted entry on behind the checks. A backup has all rows of
 // that entry if its leader commits it before its own copy. So the number must not change between a node's copy and the end of its pause.
 func (p *Partition) Recovered() uint64 { return p.dispatch.txns.RecoveredEntries() }
+
+// ForgetCollections drops what the partition caches of collections. Call it when elements were removed outside a step.
+func (p *Partition) ForgetCollections() { p.en.Store.Reset() }

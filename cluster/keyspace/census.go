@@ -25,6 +25,7 @@ type census struct {
 	electorate *electorate
 	db         uint8
 	poll       *ask.Poll
+	settleBy   time.Time // until when the census waits for deferred writes; zero: it does not wait
 
 	size      int64 // of the decided ballots
 	ballots   []*ballot
@@ -106,8 +107,13 @@ func (c *census) worth(pause time.Duration) bool {
 // round asks the replicas of all open ballots, and removes the ballots that their answers decide.
 func (c *census) round() error {
 	for began := time.Now(); ; time.Sleep(retryPause) {
-		maps.DeleteFunc(c.failures, func(_ object.NodeID, err error) bool { return errors.Is(err, ask.ErrOverloaded) })
+		maps.DeleteFunc(c.failures, func(_ object.NodeID, err error) bool {
+			return errors.Is(err, ask.ErrOverloaded) || errors.Is(err, ErrSettling)
+		})
 		err := c.tryRound()
+		if errors.Is(err, ErrSettling) && time.Now().Before(c.settleBy) {
+			continue
+		}
 		if !c.reader.retries(err, began) {
 			return err
 		}
@@ -217,6 +223,8 @@ func (c *census) take(node object.NodeID, ballots []*ballot, r report, err error
 		c.failures[node] = err
 	case r.status == statusCounting, r.status == statusRecountBegun:
 		c.failures[node] = ErrCounting
+	case r.status == statusSettling:
+		c.failures[node], c.positions[node] = ErrSettling, r.position
 	default:
 		c.positions[node] = r.position
 		for _, s := range r.states {

@@ -15,6 +15,9 @@ var ErrCounting = errors.New("LOADING Rondo is counting its keys")
 // Counts holds the number and the size of the keys that a node stores, by slot and database. An expired key counts until its row is removed, so no
 // clock is needed. Any goroutine may read the counts. Changes of one slot must not overlap. The zero Counts is that of an empty store.
 type Counts struct {
+	// Deferred are the writes that the counts lack.
+	Deferred Deferred
+
 	keys      [object.DBCount]atomic.Int64
 	expires   [object.DBCount]atomic.Int64
 	bytes     [object.DBCount]atomic.Int64

@@ -20,7 +20,7 @@ func (s *scan) mayHaveHeads(slot uint64) bool {
 // exactState returns the number and the digest of a slot's keys; false if the slot may have keys that are not counted.
 func (s *scan) exactState(slot uint64) (st state, exact bool) {
 	counts := s.o.Counts
-	exact = counts.Complete()
+	exact = counts.Complete() && !counts.Deferred.InSlot(object.Slot(slot))
 	st = counts.stateOf(s.db, slotRange{slot, slot + 1})
 	return st, exact && counts.Complete() && !s.o.Lost(object.Slot(slot)) // a recount may begin or end meanwhile
 }

@@ -209,6 +209,12 @@ func (k *Keyspace) SlotSize(slot object.Slot) (int64, error) {
 	if !k.o.Counts.Complete() {
 		return 0, ErrCounting
 	}
+	if k.o.Counts.Deferred.InSlot(slot) {
+		var size int64
+		s := k.newScan(0, math.MaxInt/scanEffort, func([]byte, object.Type) { size++ })
+		_, err := s.read(cursorAt(uint64(slot)), uint64(slot)+1)
+		return size, err
+	}
 	return k.o.Counts.In(slot, 0).Keys, nil
 }
 
@@ -229,7 +235,8 @@ type Database struct {
 	Expires int64 // keys that have an expiry
 }
 
-// Databases returns the counts of all keys that this node stores. They are too low while keys are being counted.
+// Databases returns the counts of all keys that this node stores. They are too low while keys are being counted, and lack
+// the deferred writes.
 func (k *Keyspace) Databases() (all [object.DBCount]Database) {
 	for db := range all {
 		all[db] = Database{Keys: k.o.Counts.keys[db].Load(), Expires: k.o.Counts.expires[db].Load()}

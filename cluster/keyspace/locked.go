@@ -8,6 +8,8 @@ type Locked struct {
 	Keys      *Keyspace
 	SlotOf    func(key object.KeyRef) object.Slot
 	Tombstone func(slot object.Slot, db uint8) object.Stamp // takes no mutex that the operation holds
+	// Settle settles all deferred writes, or returns false. It is nil for a rehearsal.
+	Settle func() bool
 }
 
 // Scan implements object.Keyspace.
@@ -37,4 +39,13 @@ func (l Locked) Cursor(key object.KeyRef) uint64 {
 }
 
 // Size implements object.Keyspace.
-func (l Locked) Size(db uint8) (int64, error) { return l.Keys.Size(Own, db) }
+func (l Locked) Size(db uint8) (int64, error) {
+	switch counts := l.Keys.o.Counts; {
+	case !counts.Complete():
+		return 0, ErrCounting
+	case l.Settle != nil && counts.Deferred.Rows() > 0 && !l.Settle():
+		return 0, ErrSettling
+	default:
+		return counts.Keys(db), nil
+	}
+}

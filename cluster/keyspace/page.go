@@ -58,6 +58,7 @@ const (
 	statusNotNow
 	statusCounting
 	statusRecountBegun // only release 0.8 sends it, when a recount begins during its answer
+	statusSettling
 )
 
 // readPage reads this node's page. Expired keys are in it as TypeNone, since another replica may know that their expiry was removed.

@@ -116,11 +116,14 @@ func (r Reader) each(scope Scope, x extent, fn func(name []byte) bool) (err erro
 }
 
 // Size returns the number of keys of a database. Expired keys may count until they are removed. It returns ErrCounting if the level
-// needs a node that is counting its keys after an unclean stop.
+// needs a node that is counting its keys after an unclean stop, and ErrSettling if such a node takes too long for its deferred writes.
 func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 	if r.keys.standalone() {
 		if !r.keys.o.Counts.Complete() {
 			return 0, ErrCounting
+		}
+		if err := r.keys.o.Counts.Deferred.await(); err != nil {
+			return 0, err
 		}
 		return r.keys.o.Counts.Keys(db), nil
 	}
@@ -131,14 +134,19 @@ func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 			partitions = append(partitions, slotRange{first, first + size})
 		}
 	}
-	return r.count(v, db, partitions)
+	c := newCensus(r, v, db)
+	c.settleBy = time.Now().Add(settlePatience)
+	return r.count(c, partitions)
 }
 
 // count adds up the counts on which replicas agree, and lists the keys of the other slots.
-func (r Reader) count(v view, db uint8, ranges []slotRange) (int64, error) {
-	size, disputed, err := newCensus(r, v, db).run(ranges)
+func (r Reader) count(c *census, ranges []slotRange) (int64, error) {
+	size, disputed, err := c.run(ranges)
+	if errors.Is(err, ErrSettling) && c.settleBy.IsZero() {
+		size, disputed, err = 0, ranges, nil
+	}
 	if n := len(disputed); n > 0 && err == nil {
-		x := extent{db: db, cursor: cursorAt(disputed[0].first), end: disputed[n-1].end, count: keysChunk, gaps: gapsBetween(disputed)}
+		x := extent{db: c.db, cursor: cursorAt(disputed[0].first), end: disputed[n-1].end, count: keysChunk, gaps: gapsBetween(disputed)}
 		err = r.each(All, x, func([]byte) bool {
 			size++
 			return true
@@ -189,7 +197,7 @@ func (r Reader) SlotSize(slot object.Slot) (int64, error) {
 	if r.readsLocally(slot) {
 		return r.keys.SlotSize(slot)
 	}
-	return r.count(r.keys.view(), 0, []slotRange{{uint64(slot), uint64(slot) + 1}})
+	return r.count(newCensus(r, r.keys.view(), 0), []slotRange{{uint64(slot), uint64(slot) + 1}})
 }
 
 // SlotKeys returns up to limit living keys of those that SlotSize counts.

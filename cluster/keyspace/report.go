@@ -13,9 +13,13 @@ import (
 type inquiry struct {
 	db       uint8
 	guard    guard
-	position uint64 // in the node's history, from its previous report; 0 for none
+	position uint64 // in the node's history, from its previous report; 0 for none. See also settlingBit
 	ranges   []slotRange
 }
+
+// settlingBit marks a position that is a ticket for the node's deferred writes. A node that has given a true position has settled all
+// writes from before the census.
+const settlingBit = 1 << 63
 
 // report answers an inquiry. A range has no state if the node's counts may be wrong, and a single slot has several if it has changed.
 type report struct {
@@ -42,6 +46,16 @@ func (k *Keyspace) report(q inquiry) (r report) {
 	counts := k.o.Counts
 	if !counts.Complete() {
 		return report{status: statusCounting}
+	}
+	if q.position == 0 || q.position&settlingBit != 0 {
+		t, done := counts.Deferred.counted(ticket(q.position &^ settlingBit))
+		if !done {
+			return report{status: statusSettling, position: uint64(t) | settlingBit}
+		}
+		q.position = 0
+		if t != 0 {
+			r.position = uint64(t) | settlingBit // the next inquiry need not wait again
+		}
 	}
 	firsts := make([]uint64, len(q.ranges))
 	for i, s := range q.ranges {

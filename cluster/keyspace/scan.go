@@ -47,7 +47,7 @@ func (s *scan) done() bool { return s.left <= 0 || s.effort <= 0 }
 // skips reports whether a slot needs no read.
 func (s *scan) skips(slot uint64) bool {
 	counts := s.o.Counts
-	return counts.Complete() && s.counted(slot) == 0 && !s.o.Lost(object.Slot(slot)) || s.gaps.has(slot)
+	return counts.Complete() && !counts.Deferred.InSlot(object.Slot(slot)) && s.counted(slot) == 0 && !s.o.Lost(object.Slot(slot)) || s.gaps.has(slot)
 }
 
 func (s *scan) counted(slot uint64) int { return int(s.o.Counts.table(s.db)[slot].keys.Load()) }

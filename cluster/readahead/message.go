@@ -31,6 +31,13 @@ func (r *Rows) follow(o orderKey) {
 	}
 }
 
+// keepOrder makes a message wait for the earlier messages of a key.
+func (r *Rows) keepOrder(ref object.KeyRef) {
+	if r.ordered {
+		r.follow(orderOfKey(ref))
+	}
+}
+
 // addMessage adds the rows that the step of a message will read, and the message's order keys.
 func (r *Rows) addMessage(m wire.Message, to request.Parser) {
 	r.ordered = true
@@ -50,7 +57,7 @@ func (r *Rows) addMessage(m wire.Message, to request.Parser) {
 			r.SkipHead(0, object.Stamp{HLC: m.HLC})
 		}
 	case *wire.Write:
-		r.addMerged(m.Slot, m.Rows)
+		r.addMerged(m.Slot, m.Rows, m.Reason)
 		if m.Commit != nil {
 			r.follow(register)
 		}
@@ -63,7 +70,7 @@ func (r *Rows) addMessage(m wire.Message, to request.Parser) {
 	case *wire.Accept:
 		r.follow(register)
 		for _, e := range m.Entries {
-			r.addMerged(e.Slot, e.Rows)
+			r.addMerged(e.Slot, e.Rows, wire.ReasonClient)
 		}
 	case *wire.Forward:
 		r.addForward(m, to)
@@ -118,7 +125,15 @@ func (r *Rows) AddRepaired(keys [][]byte, strings bool) {
 }
 
 // addMerged adds the stored rows into which some rows are merged.
-func (r *Rows) addMerged(slot object.Slot, rows []wire.Row) {
+func (r *Rows) addMerged(slot object.Slot, rows []wire.Row, why wire.Reason) {
+	if why == wire.ReasonClient && wire.OnlyOverwrites(rows) && r.warmer.Defers(rows[0].Ref.Name) {
+		for i := range rows {
+			if !rows[i].Database {
+				r.keepOrder(rows[i].Ref)
+			}
+		}
+		return
+	}
 	first, prefix := len(r.keys), r.warmer.Prefix(!wire.HasElements(rows))
 	var last []byte
 	for i := range rows {
@@ -187,10 +202,13 @@ func (w *Warmer) WaitForMultiStep(m *wire.MultiStep) []KeyRanges {
 	for i := range m.Steps {
 		step := &m.Steps[i]
 		if step.Entry != nil && step.Kind != wire.SlotPropose {
-			r.addMerged(step.Slot, step.Entry.Rows)
+			r.addMerged(step.Slot, step.Entry.Rows, wire.ReasonClient)
 		}
 		for _, k := range step.Keys {
-			r.Add(step.Slot, k.Ref, nil)
+			if m.Unread && w.Defers(k.Ref.Name) {
+				continue
+			}
+			r.AddKeyRow(step.Slot, k.Ref, step.Kind == wire.SlotOverwrite)
 			if step.Kind == wire.SlotLock {
 				r.addShortString(step.Slot, k.Ref)
 				r.addRefs(step.Slot, k.Ref, k.Refs)

@@ -45,6 +45,8 @@ type Warmer struct {
 	PackedHead func(key []byte) (head object.KeyRow, packBytes int)
 	// StringHeads may be set before any call, if steps load heads and the Disk takes their keys.
 	StringHeads bool
+	// Defers reports whether an overwrite of a key leaves the former row unread at present. It may be replaced before any call.
+	Defers func(name []byte) bool
 
 	disk     Disk
 	secret   object.Secret
@@ -58,7 +60,9 @@ type Warmer struct {
 }
 
 // New returns a Warmer. With a nil disk it is never cold.
-func New(disk Disk, secret object.Secret) *Warmer { return &Warmer{disk: disk, secret: secret} }
+func New(disk Disk, secret object.Secret) *Warmer {
+	return &Warmer{disk: disk, secret: secret, Defers: func([]byte) bool { return false }}
+}
 
 // Rehearse fetches the rows of a Read, or those of a Forward with its parsed op. It may wait for the partition's mutex.
 type Rehearse func(m wire.Message, op request.Op)
@@ -263,9 +267,7 @@ func (w *Warmer) Prefix(headSuffices bool) string {
 }
 
 func (r *Rows) add(prefix string, slot object.Slot, ref object.KeyRef, sub []byte) {
-	if r.ordered {
-		r.follow(orderOfKey(ref))
-	}
+	r.keepOrder(ref)
 	start := len(r.bytes)
 	if len(r.keys) < maxRows && start+len(ref.Name)+len(sub) <= maxBytes && slot < object.SlotCount {
 		r.bytes = object.AppendRowKey(append(r.bytes, prefix...), r.warmer.secret, slot, ref, sub)
@@ -331,6 +333,10 @@ func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.
 func (r *Rows) AddOp(op request.Op, slotOf func(object.KeyRef) object.Slot) {
 	reads := op.Reads()
 	for _, ref := range reads.Keys {
+		if reads.OnlyOverwrites() && r.warmer.Defers(ref.Name) {
+			r.keepOrder(ref)
+			continue
+		}
 		r.AddKeyRow(slotOf(ref), ref, reads.HeadsSuffice())
 		if reads.Strings && r.strings {
 			r.Add(slotOf(ref), ref, object.StringOf(0).Sub)

@@ -36,9 +36,13 @@ func (st *Store) Load(keys []object.KeyState, s *Scratch, slot object.Slot, rs *
 func (key Key) LoadRow(s *Scratch, room []byte, first bool) ([]byte, error) {
 	k := key.state
 	s.key = key.appendRowKey(s.key[:0])
-	room, fromHead, detached := key.readStringHead(s, room)
+	var fromHead, detached bool
+	k.Unread = key.leavesUnread(s)
+	if !k.Unread {
+		room, fromHead, detached = key.readStringHead(s, room)
+	}
 	exists := true
-	if !fromHead {
+	if !fromHead && !k.Unread {
 		var err error
 		if room, exists, err = key.readRow(&k.Row, s, room, first); err != nil {
 			return room, fmt.Errorf("read key: %w", err)

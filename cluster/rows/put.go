@@ -71,6 +71,9 @@ func (key Key) Put(w Write, buf []byte) []byte {
 	if invariants.Enabled {
 		assertSorted(k)
 	}
+	if k.Unread {
+		return key.putDeferred(w, buf)
+	}
 	if err := key.loadKeptString(w); err != nil {
 		key.host.Corrupt(key.ref, err)
 		return buf

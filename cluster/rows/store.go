@@ -59,6 +59,8 @@ type Options struct {
 	// PackedHead and StringHead may be nil.
 	PackedHead PackedHead
 	StringHead StringHead
+	// Defers may be nil.
+	Defers Defers
 	// KeepsSiblings sets object.KeyState.KeepsSiblings of each key that is loaded; nil: no key keeps siblings.
 	KeepsSiblings func(name []byte) bool
 	// PackBytes is how many bytes the elements of a key may take inside its key row.
@@ -151,6 +153,8 @@ type Scratch struct {
 	// Clears lets a load of one key row leave out packed elements that have expired up to this stamp. A write must then raise the key's
 	// tombstone to the expiry.
 	Clears object.Stamp
+	// Overwritten lets a load leave keys unread: see Defers. A write must then be an overwrite with a stamp above this time.
+	Overwritten object.HLC
 
 	key         []byte
 	pack        []byte

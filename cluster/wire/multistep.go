@@ -15,7 +15,9 @@ type MultiStep struct {
 	Patience, Lasts, Delay uint32
 	Last, Heads            bool
 	Home                   Home
-	Steps                  []SlotStep
+	// Unread lets each SlotOverwrite leave its keys unread: see object.ReadSet.OnlyOverwrites. It needs UpgradeFinished.
+	Unread bool
+	Steps  []SlotStep
 	// Drops are those of earlier transactions. They get no result.
 	Drops []SlotDrop
 }
@@ -46,7 +48,7 @@ func (m *MultiStep) bodySize() (s sizer) {
 }
 
 func (m *MultiStep) appendBody(dst []byte) []byte {
-	dst = appendStamp(appendFlagsAndHome(dst, bit(m.Last, 1)|bit(m.Heads, stepHeads), m.Home), m.Attempt)
+	dst = appendStamp(appendFlagsAndHome(dst, bit(m.Last, 1)|bit(m.Heads, stepHeads)|bit(m.Unread, stepUnread), m.Home), m.Attempt)
 	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, m.Patience), m.Lasts)
 	dst = binary.AppendUvarint(binary.BigEndian.AppendUint32(dst, m.Delay), uint64(len(m.Steps)))
 	for i := range m.Steps {
@@ -61,8 +63,8 @@ func (m *MultiStep) appendBody(dst []byte) []byte {
 
 func decodeMultiStep(r reader, h Header) (Message, error) {
 	const minStep = 4
-	f := r.flags(1 | hasHome | stepHeads)
-	m := &MultiStep{Header: h, Last: f&1 != 0, Heads: f&stepHeads != 0, Home: r.home(f), Attempt: r.stamp()}
+	f := r.flags(1 | hasHome | stepHeads | stepUnread)
+	m := &MultiStep{Header: h, Last: f&1 != 0, Heads: f&stepHeads != 0, Unread: f&stepUnread != 0, Home: r.home(f), Attempt: r.stamp()}
 	m.Patience, m.Lasts, m.Delay = r.Uint32(), r.Uint32(), r.Uint32()
 	m.Steps = sliceOf[SlotStep](r.Count(minStep, object.SlotCount))
 	for i := range m.Steps {

@@ -108,8 +108,8 @@ type KeyNote struct {
 	Leftovers object.Type  // as in rows.News
 }
 
-// The flags of Step.Frees, Step.Heads and Step.Overwrites.
-const stepFrees, stepHeads, stepOverwrites = 8, 16, 32
+// The flags of Step.Frees, Step.Heads, Step.Overwrites and MultiStep.Unread.
+const stepFrees, stepHeads, stepOverwrites, stepUnread = 8, 16, 32, 64
 
 // stepMark begins the body of a step. Commands begin with their version, and flushes and barriers with other bytes after the zero.
 const stepMark = "\x00\xfe"

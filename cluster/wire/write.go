@@ -39,6 +39,21 @@ func (*Write) Kind() Kind { return KindWrite }
 // ProvesReceipts reports whether the write has receipts that count as soon as it arrives, whatever becomes of its rows.
 func (m *Write) ProvesReceipts() bool { return m.Born == 0 && (m.Receipt != nil || m.Commit != nil) }
 
+// OnlyOverwrites reports whether a client's write has only rows that a store may defer.
+func (m *Write) OnlyOverwrites() bool { return m.Reason == ReasonClient && OnlyOverwrites(m.Rows) }
+
+// OnlyOverwrites reports whether some rows have keys, and a store may defer each of them.
+func OnlyOverwrites(rows []Row) (some bool) {
+	for i := range rows {
+		if r := &rows[i]; !r.Database {
+			if some = len(r.Sub) == 0 && object.IsOverwrite(r.Bytes); !some {
+				break
+			}
+		}
+	}
+	return some
+}
+
 // Reason says why rows are written. Values are for ever: append only.
 type Reason uint8
 

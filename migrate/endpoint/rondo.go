@@ -70,7 +70,11 @@ func prepareRondo(ctx context.Context, conn *redis.Conn, db int) error {
 func (s Shard) rondoCounts(ctx context.Context) (map[int]keyCount, error) {
 	keys := map[int]keyCount{}
 	for db := range RondoDatabases {
-		count, err := s.Client(db).DBSize(ctx).Result()
+		var count int64
+		err := Retry(ctx, func() (err error) { // a node with a busy disk says TRYAGAIN
+			count, err = s.Client(db).DBSize(ctx).Result()
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}

@@ -79,8 +79,11 @@ func (b *Batch) AddEvents(to *outbox.Events) {
 // notesFormerState reports whether the events of a write depend on its keys, even if the write is blind.
 func notesFormerState(op Op) bool {
 	n, ok := admit(op).(*Noting)
-	return ok && n.Wanted&(EventExpired|EventNew) != 0
+	return ok && n.Wanted&ofFormerState != 0
 }
+
+// ofFormerState are the classes of events that a blind write derives from the former state of its keys.
+const ofFormerState = EventExpired | EventNew
 
 // Noting notes the events of one write.
 type Noting struct {
@@ -210,6 +213,7 @@ func (o *Noting) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 // Reads implements Op.
 func (o *Noting) Reads() object.ReadSet {
 	reads := o.Op.Reads()
+	reads.Overwrites = reads.Overwrites && o.Wanted&ofFormerState == 0
 	if o.counts {
 		reads.Elements = append(slices.Clip(reads.Elements), object.ElementRef{Count: true})
 	}

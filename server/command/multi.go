@@ -19,6 +19,7 @@ type Multi struct {
 	open    bool    // its commands read runs that depend on the commands before them
 	strings bool    // a command has object.ReadSet.Strings
 	heads   bool    // heads suffice for all commands
+	sets    bool    // all commands have object.ReadSet.Overwrites
 	keeps   bool    // no command needs a string
 	exec    bool    // a client has sent it as MULTI and EXEC
 	refused bool    // by maxmemory
@@ -36,7 +37,7 @@ type Multi struct {
 // version is another by then nothing is done and the reply is the nil array. All keys, the watched ones too, are of one
 // slot.
 func NewMulti(ops []Op, watched []Watched) *Multi {
-	t := &Multi{Ops: ops, blind: len(watched) == 0, heads: true, keeps: true, watched: watched, place: make([]int32, 0, len(ops))}
+	t := &Multi{Ops: ops, blind: len(watched) == 0, heads: true, sets: true, keeps: true, watched: watched, place: make([]int32, 0, len(ops))}
 	t.init()
 	if len(ops) > 2 { // such a transaction usually has a key for each command
 		t.union.Keys, t.touched = make([]object.KeyRef, 0, len(ops)), make([]touched, 0, len(ops))
@@ -45,6 +46,7 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 		r, first := op.Reads(), len(t.place)
 		t.blind, t.local, t.open = t.blind && r.Blind, t.local || r.Local || notesFormerState(op), t.open || r.Open
 		t.strings, t.heads, t.keeps = t.strings || r.Strings, t.heads && r.HeadsSuffice(), t.keeps && r.NeedsNoStrings()
+		t.sets = t.sets && r.Overwrites
 		for _, k := range r.Keys {
 			t.place = append(t.place, t.touch(k))
 		}
@@ -117,6 +119,7 @@ func (t *Multi) Reads() object.ReadSet {
 	r := t.readSet()
 	r.Blind, r.Local, r.Ticks, r.Open = t.blind, t.local, len(t.Ops), t.open
 	r.Confined, r.Heads, r.KeepsStrings = true, t.heads, t.keeps
+	r.Overwrites = t.sets
 	r.Strings = t.strings && len(r.Keys) == 1 // it would load the strings of the other keys too
 	return r
 }

@@ -17,6 +17,8 @@ type Command struct {
 	Use   Use
 	// Heads says that the usual form has object.ReadSet.Heads. A pipeline reads ahead before its commands are parsed.
 	Heads bool
+	// Overwrites is the same for object.ReadSet.Overwrites. It gets the number of arguments with the command's name, and may be nil.
+	Overwrites func(args int) bool
 	// Timeout is set for a command that waits when there is nothing yet. Parse gives what it does at once, which is all that it does in a
 	// transaction; its reply is then nil, and the server tries again after each write of one of the keys.
 	Timeout Timeout

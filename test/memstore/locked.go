@@ -57,18 +57,18 @@ func (c lockedCommit) Wait() error {
 
 // Scan is Store.Scan. fn runs without the mutex: it may call the store.
 func (l *Locked) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	l.mu.Lock()
-	snapshot := &Store{tree: l.s.tree.Copy(), gone: l.s.gone}
-	l.mu.Unlock()
-	return snapshot.Scan(lo, hi, fn)
+	return l.copy().Scan(lo, hi, fn)
 }
 
 // ScanBack is Store.ScanBack. fn runs without the mutex.
 func (l *Locked) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
+	return l.copy().ScanBack(lo, hi, fn)
+}
+
+func (l *Locked) copy() *Store {
 	l.mu.Lock()
-	snapshot := &Store{tree: l.s.tree.Copy(), gone: l.s.gone}
-	l.mu.Unlock()
-	return snapshot.ScanBack(lo, hi, fn)
+	defer l.mu.Unlock()
+	return l.s.copy()
 }
 
 // SnapshotAll is Store.SnapshotAll.

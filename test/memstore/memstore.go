@@ -3,6 +3,7 @@ package memstore
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/tidwall/btree"
 
@@ -21,6 +22,7 @@ type batch struct {
 	writes []object.Write
 	lo, hi []byte
 	drop   bool
+	early  []object.Write // come first: see ApplyWithNext
 }
 
 // Store is an ordered map of rows. Like a map it is not safe for concurrent use; WithLock makes one that is.
@@ -29,8 +31,11 @@ type Store struct {
 	// durable is the tree as of the last sync, shared copy-on-write; pending are the batches since.
 	durable *btree.BTree
 	pending []*batch
-	first   uint64 // number of pending[0]
+	first   uint64         // number of pending[0]
+	early   []object.Write // for the next batch
 	gone    bool
+	// deferred says that there may be deferred rows. Get and Scan show them as the store on disks does.
+	deferred bool
 }
 
 // New returns an empty store.
@@ -42,6 +47,13 @@ func New() *Store {
 // Get returns the row under key, appended to dst as by the store on disks; nil, nil when there is none. So whoever uses a row for too long fails
 // here, too.
 func (s *Store) Get(dst, key []byte) ([]byte, error) {
+	if d, _ := s.Deferral(key); d.Row != nil { // getStored meets an error again
+		return d.Resolve(dst)
+	}
+	return s.getStored(dst, key)
+}
+
+func (s *Store) getStored(dst, key []byte) ([]byte, error) {
 	if s.gone {
 		return nil, ErrClosed
 	}
@@ -58,6 +70,13 @@ func (s *Store) Get(dst, key []byte) ([]byte, error) {
 // Apply makes the writes visible. It copies keys and rows.
 func (s *Store) Apply(ws []object.Write) (object.Commit, error) {
 	return s.queue(&batch{writes: cloned(ws)})
+}
+
+// ApplyWithNext makes writes visible now, and durable together with the next batch. So they count as no batch of their own.
+func (s *Store) ApplyWithNext(ws []object.Write) {
+	b := &batch{writes: cloned(ws)}
+	b.apply(s.tree)
+	s.early = append(s.early, b.writes...)
 }
 
 // ApplyFreeing is Apply: there is always room.
@@ -80,12 +99,17 @@ func (s *Store) queue(b *batch) (object.Commit, error) {
 	if s.gone {
 		return nil, ErrClosed
 	}
+	s.deferred = s.deferred || slices.ContainsFunc(b.writes, isDeferred)
 	b.apply(s.tree)
+	b.early, s.early = s.early, nil
 	s.pending = append(s.pending, b)
 	return &commit{s: s, n: s.first + uint64(len(s.pending))}, nil
 }
 
 func (b *batch) apply(t *btree.BTree) {
+	if b.early != nil {
+		(&batch{writes: b.early}).apply(t)
+	}
 	if b.drop {
 		dropRange(t, b.lo, b.hi)
 	}
@@ -152,6 +176,14 @@ func (s *Store) Unsynced() int { return len(s.pending) }
 
 // Scan calls fn for the rows in [lo, hi) in ascending order, as they were when it began.
 func (s *Store) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	if s.deferred {
+		return object.ScanResolved(stored{s}, lo, hi, fn)
+	}
+	return s.ScanStored(lo, hi, fn)
+}
+
+// ScanStored is Scan with deferred rows as they are stored.
+func (s *Store) ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error {
 	if s.gone {
 		return ErrClosed
 	}
@@ -182,8 +214,11 @@ func (s *Store) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 
 // SnapshotSlot returns all slots as they are now.
 func (s *Store) SnapshotSlot(object.Slot) object.Snapshot {
-	return &snapshot{Store{tree: s.tree.Copy(), gone: s.gone}}
+	return &snapshot{*s.copy()}
 }
+
+// copy returns the rows as they are now, for reading.
+func (s *Store) copy() *Store { return &Store{tree: s.tree.Copy(), gone: s.gone, deferred: s.deferred} }
 
 // SnapshotAll returns all slots as they are once lock has returned.
 func (s *Store) SnapshotAll(lock func() (unlock func())) object.Snapshot {
@@ -206,7 +241,7 @@ func (v *snapshot) Close() error {
 // were not (0 loses all of them, Unsynced() none).
 func (s *Store) Crash(keep int) *Store {
 	s.gone = true
-	found := &Store{tree: s.durable.Copy()}
+	found := &Store{tree: s.durable.Copy(), deferred: s.deferred}
 	for _, b := range s.pending[:min(max(keep, 0), len(s.pending))] {
 		b.apply(found.tree)
 	}

@@ -60,6 +60,8 @@ type Config struct {
 	Hiccups bool
 	// Feed turns the change feed on.
 	Feed bool
+	// Deferred lets overwrites leave their former rows unread.
+	Deferred bool
 }
 
 // String is the config as the command's flags.
@@ -100,6 +102,9 @@ func (c Config) String() string {
 	}
 	if c.Feed {
 		text += " -feed"
+	}
+	if c.Deferred {
+		text += " -deferred"
 	}
 	if c.Power {
 		text += " -power"

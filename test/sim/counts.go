@@ -260,6 +260,7 @@ type stock struct {
 	inventory *inventory.Partition
 	totals    map[inventory.Place]inventory.Totals
 	batches   int
+	pass      *inventory.Pass // nil between two passes
 }
 
 func (s *stock) Totals(at inventory.Place) inventory.Totals { return s.totals[at] }
@@ -274,6 +275,7 @@ func (s *stock) open(slots int) *stock {
 	s.Rows, s.totals = n.store, make(map[inventory.Place]inventory.Totals)
 	opened, totals, err := inventory.Open(inventory.Options{
 		Host: s, First: object.Slot(part * slots), End: object.Slot((part + 1) * slots), Latest: n.ceiling, StepRows: 1 + int(n.w.plan.seed%5),
+		ListedKeys: int(n.w.plan.seed % 3),
 	})
 	if err != nil {
 		n.w.fail("I53 totals", -1, "node %d cannot read its counts: %v", n.index, err)
@@ -300,7 +302,10 @@ func (s *stock) publish(updates []inventory.Update) {
 
 // take returns the writes of a change with their side rows. A scan advances by one step in the same batch.
 func (s *stock) take(c inventory.Change) []object.Write {
-	var step, side inventory.Batch
+	if settled := s.settleBefore(&c); len(settled) > 0 {
+		s.n.store.ApplyWithNext(settled)
+	}
+	var step inventory.Batch
 	if s.inventory.Scanning() && c.Clears == 0 && !slices.ContainsFunc(c.Writes, removesDatabaseRow) {
 		if err := s.inventory.Scan(&step); err != nil {
 			panic(err)
@@ -308,10 +313,16 @@ func (s *stock) take(c inventory.Change) []object.Write {
 		s.inventory.Commit(&step)
 		s.publish(step.Updates)
 	}
-	s.inventory.Prepare(&side, &c)
+	return slices.Concat(step.Writes, c.Writes, s.prepare(&c))
+}
+
+// prepare returns the side rows of a change that is stored at once.
+func (s *stock) prepare(c *inventory.Change) []object.Write {
+	var side inventory.Batch
+	s.inventory.Prepare(&side, c)
 	s.inventory.Commit(&side)
 	s.publish(side.Updates)
-	return slices.Concat(step.Writes, c.Writes, side.Writes)
+	return side.Writes
 }
 
 // removesDatabaseRow is true of a change after which the core has no tombstone for rows that a scan would still find.
@@ -330,8 +341,9 @@ func (s *stock) check() {
 	want := make(map[inventory.Place]inventory.Totals)
 	err := object.ScanWithoutStrings(s, object.AppendSlotKey(nil, uint16(all.First)), object.AppendSlotKey(nil, uint16(all.End)), func(key, row []byte) bool {
 		rk, _ := object.ParseRowKey(key)
-		if at, expires := object.PeekExpiry(row); expires {
-			if entry, _ := s.Get(nil, inventory.Entry{At: at, Row: key}.AppendKey(nil, all.First)); entry == nil {
+		indexed := s.checkDeferred(key, row)
+		if at, expires := object.PeekExpiry(row); expires && s.needsEntry(key, row, at) {
+			if entry, _ := s.Get(nil, inventory.Entry{At: at, Row: indexed}.AppendKey(nil, all.First)); entry == nil {
 				n.w.fail("I54 due", -1, "node %d has no entry for row %q, which expires at %d", n.index, key, at)
 			}
 		}

@@ -18,7 +18,7 @@ func (n *node) checkStrings(writes []object.Write) {
 		}
 		key, at := n.w.keyNamed(rk.Ref.Name), object.KeyStart(writes[i].Key)
 		row, _ := n.store.Get(nil, at) // the store is open
-		if object.PeekDetached(row) == 0 {
+		if d, _ := n.store.Deferral(at); d.Row == nil && object.PeekDetached(row) == 0 {
 			if orphan, _ := n.store.Get(nil, object.AppendStringSub(at)); orphan != nil {
 				n.w.fail("I63 detached", key, "node %d keeps the string row %s", n.index, describeRow(false, orphan))
 			}

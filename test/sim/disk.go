@@ -51,6 +51,9 @@ func (n *node) full() bool {
 
 func (n *node) apply(b batch, r *dynamo.Ready) {
 	w, p, number, writes := n.w, b.part, b.number, r.Writes
+	if w.plan.has(featureDeferred) {
+		writes = asKeyRows(writes)
+	}
 	w.totals.Batches++
 	var crcs uint64
 	for i := range writes {

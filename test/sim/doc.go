@@ -74,6 +74,7 @@
 //	sick       nodes announce a full disk, a slow disk or a starved processor
 //	late       nodes judge their peers late, at random. Some of these peers pause briefly
 //	hiccups    see its section
+//	deferred   overwrites leave their former rows unread, and are settled later
 //	streaks    calm sequences of transactions over several slots, which use multi-steps and end in an ambush
 //	duels, lazy, power, disks, tier, clocks, recovery   see their sections
 //	staged     one recipe changes the ring whenever the ring is at rest: laggard, outdate, halfway, shrink, strand or linger
@@ -330,6 +331,7 @@
 //	I83 early       without faults, an event is delivered only when a majority has its write
 //	I84 drained     all outboxes end empty, and no node leaves with a record
 //	I85 chain       the field prev of each entry of the feed names the entry before it
+//	I86 deferred    each deferred row is indexed, and is later than the rows that it hides; settling it changes nothing for readers
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, the machine's waits for busy nodes, its

@@ -46,6 +46,7 @@ const (
 	featureFeed
 	featureLate
 	featureHiccups
+	featureDeferred
 	featureCount
 )
 
@@ -76,6 +77,7 @@ var features = [featureCount]struct {
 
 	featurePipelines: {name: "pipelines", share: 0.3, mildest: ProfileCalm},
 	featureFeed:      {name: "feed", share: 0.25, mildest: ProfileCalm},
+	featureDeferred:  {name: "deferred", share: 0.3, mildest: ProfileCalm},
 
 	featureChanges: {name: "changes", share: 0.25, mildest: ProfileStable, fault: 1 << faultChanges},
 	featureLabels:  {name: "labels", share: 0.08, mildest: ProfileStable, fault: 1 << faultChanges},
@@ -131,7 +133,7 @@ func (s featureSet) String() string {
 func (c Config) forced() featureSet {
 	return featureSet(b2u(c.Spans)<<featureSpans | b2u(c.Mixed)<<featureMixed | b2u(c.Recovery)<<featureRecovery |
 		b2u(c.Power)<<featurePower | b2u(c.Disks)<<featureDisks | b2u(c.Tier)<<featureTier | b2u(c.Clocks)<<featureClocks |
-		b2u(c.Feed)<<featureFeed | b2u(c.Late)<<featureLate | b2u(c.Hiccups)<<featureHiccups)
+		b2u(c.Feed)<<featureFeed | b2u(c.Late)<<featureLate | b2u(c.Hiccups)<<featureHiccups | b2u(c.Deferred)<<featureDeferred)
 }
 
 // drawFeatures draws the profile and the features. A feature that the config forces can make the drawn profile harsher.

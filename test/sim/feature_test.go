@@ -24,7 +24,7 @@ func effectOf(f feature, t *Totals) uint64 {
 		featureHandBack: t.effects[handBacks], featureRollBack: t.effects[oldDisks], featureParticipants: t.effects[purgesOfParticipants],
 		featureLate: t.effects[judgedLate], featureHiccups: t.effects[hiccups],
 		featureClocks: min(t.effects[erasEntered], t.effects[leadsChecked]), featurePipelines: t.effects[sharedSpans],
-		featureFeed: t.Checks[checkFed],
+		featureFeed: t.Checks[checkFed], featureDeferred: t.effects[settledRows],
 	}[f]
 }
 
@@ -50,7 +50,7 @@ func TestFeaturesMeet(t *testing.T) {
 
 // TestForcedFeatures: a flag turns its feature on in every seed, and takes no other feature away.
 func TestForcedFeatures(t *testing.T) {
-	for _, c := range []Config{{Spans: true}, {Mixed: true}, {Recovery: true}, {Power: true}, {Disks: true}, {Tier: true}, {Clocks: true}, {Feed: true}, {Hiccups: true}} {
+	for _, c := range []Config{{Spans: true}, {Mixed: true}, {Recovery: true}, {Power: true}, {Disks: true}, {Tier: true}, {Clocks: true}, {Feed: true}, {Hiccups: true}, {Deferred: true}} {
 		name := strings.TrimPrefix(c.String(), " -")
 		for seed := uint64(1); seed <= 50; seed++ {
 			drawn, forced := drawPlanOf(seed, Config{}).featureSet, drawPlanOf(seed, c).featureSet

@@ -82,11 +82,12 @@ type severalKeys struct {
 
 // Reads implements product.Op.
 func (s severalKeys) Reads() object.ReadSet {
-	rs := object.ReadSet{Blind: true, Heads: true}
+	rs := object.ReadSet{Blind: true, Heads: true, Overwrites: true}
 	for i, part := range s.parts {
 		own := part.Reads()
 		rs.Keys = append(rs.Keys, own.Keys...)
 		rs.Blind, rs.Heads = rs.Blind && own.Blind, rs.Heads && own.Heads
+		rs.Overwrites = rs.Overwrites && own.Overwrites
 		rs.Local, rs.Strings = rs.Local || own.Local, rs.Strings || own.Strings
 		for _, e := range own.Elements {
 			e.Key = i

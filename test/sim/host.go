@@ -40,6 +40,9 @@ func (n *node) packedHead(key []byte) (head object.KeyRow, packBytes int) {
 
 // stringHead implements rows.StringHead. It offers a head for strings of any length.
 func (n *node) stringHead(dst, key []byte) []byte {
+	if d, _ := n.store.Deferral(key); d.Row != nil {
+		return nil
+	}
 	var head object.KeyRow
 	row, err := n.store.Get(nil, key)
 	if err != nil || row == nil || head.DecodeRow(row) != nil || head.Value.Len() == 0 || head.Siblings != nil || head.HasElements {

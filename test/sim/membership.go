@@ -98,6 +98,9 @@ func (n *node) makeParts(d *ring.Document) {
 	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail
 		opts.PackedHead, opts.StringHead = n.packedHead, n.stringHead
 	}
+	if w.plan.has(featureDeferred) && w.tier == nil {
+		opts.Defers = n.defers
+	}
 	if w.disks != nil {
 		opts.Disks = diskView{n}
 	}

@@ -164,7 +164,7 @@ func (w *world) stopRolledBack(n *node) {
 // copyDisk takes a snapshot of a node's disk, and returns the function that puts the snapshot back.
 func (n *node) copyDisk() (restore func()) {
 	var rows []object.Write
-	err := n.store.Scan(nil, []byte{0xff}, func(key, row []byte) bool {
+	err := n.store.ScanStored(nil, []byte{0xff}, func(key, row []byte) bool {
 		rows = append(rows, object.Write{Key: bytes.Clone(key), Row: bytes.Clone(row)})
 		return true
 	})

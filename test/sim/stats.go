@@ -71,6 +71,7 @@ const (
 	checkDrained
 	checkStrict
 	checkUnharmed
+	checkDeferred
 	checks = iota
 )
 
@@ -79,7 +80,7 @@ var checkNames = [checks]string{
 	"I10 undecided", "I11 weak", "I12 answers", "I12 in time", "I13 frozen", "I14 expiry", "real values", "I15 place", "digests", "I16 primary", "I17 home", "I18 epochs", "I19 stages", "I20 cleared", "I22 life", "I23 counts", "I24 fields", "I25 index", "I26 queue", "I27 ranks", "I28 turns", "I29 forgets", "I30 level", "I31 rollback",
 	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals", "I40 backup",
 	"I60 document", "I61 filter", "I64 type", "I65 command", "I66 forward", "I67 pipeline",
-	"I80 fed", "I81 phantom", "I82 sequence", "I83 early", "I84 drained", "I10 strict", "I68 hiccup",
+	"I80 fed", "I81 phantom", "I82 sequence", "I83 early", "I84 drained", "I10 strict", "I68 hiccup", "I86 deferred",
 }
 
 // The effects of features that no other total shows.
@@ -104,6 +105,7 @@ const (
 	judgedLate
 	hiccups
 	snapshots
+	settledRows
 	effects
 )
 
@@ -112,7 +114,7 @@ var effectNames = [effects]string{
 	"purges that leave members out", "changes of labels", "mixed transactions", "audits begun", "eras entered", "leads checked",
 	"shared stages over several slots",
 	"answers of the fast path",
-	"repeated events", "events lost with a majority of outboxes", "peers judged late", "hiccups", "snapshots",
+	"repeated events", "events lost with a majority of outboxes", "peers judged late", "hiccups", "snapshots", "deferred rows settled",
 }
 
 type verbTotals struct {

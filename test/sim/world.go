@@ -50,6 +50,7 @@ type world struct {
 
 	questions rng  // the delays and losses of questions for receipts
 	offers    rng  // see node.offer
+	cold      rng  // see deferred.go
 	offering  bool // the fast path is running
 
 	holdsUntil Time // a node is held down by others, see hold
@@ -118,6 +119,7 @@ func newWorld(seed uint64, c Config) *world {
 	p.tagKeys()
 	w := &world{plan: p, network: p.rng("network"), disk: p.rng("disk"), questions: p.rng("questions"), trace: newTrace(c.Trace), opsLeft: p.ops}
 	w.offers = p.rng("offers")
+	w.cold = p.rng("cold")
 	w.table = corecmd.NewTable(product.DefaultLimits())
 	w.orders, w.chaser = p.rng("orders"), transactor{w, p.rng("chaser")}
 	if p.has(featureDisks) {

@@ -63,6 +63,7 @@ func parse(args []string) (o options, err error) {
 	f.BoolVar(&o.config.Disks, "disks", false, "in every seed, several disks fill up at once, and registers are damaged")
 	f.BoolVar(&o.config.Clocks, "clocks", false, "in every seed, wall clocks are wrong by seconds to days, on one node or on many")
 	f.BoolVar(&o.config.Late, "late", false, "in every seed, nodes judge their peers late, at random")
+	f.BoolVar(&o.config.Deferred, "deferred", false, "in every seed, overwrites leave their former rows unread")
 	f.BoolVar(&o.config.Hiccups, "hiccups", false, "in every seed, nodes pause between two steps for 30 to 400 ms")
 	f.BoolVar(&o.config.Feed, "feed", false, "every seed has the change feed on")
 	f.BoolVar(&o.config.Power, "power", false, "in every seed, all nodes lose power during transfers")

@@ -18,7 +18,10 @@ import (
 // WriteBlind runs a write that needs no gather. The error says that nothing was stored. REQUIRES: the tally is started for the write level.
 func (co *Coordinator) WriteBlind(now timing.Time, op *inflight.Op) error {
 	r := op.Req
-	if err := co.LoadView(&r.Exec, &r.Steps, r.Slot, &op.Reads, op.From); err != nil {
+	r.Steps.Overwritten = co.Overwritten(&op.Reads)
+	err := co.LoadView(&r.Exec, &r.Steps, r.Slot, &op.Reads, op.From)
+	r.Steps.Overwritten = 0
+	if err != nil {
 		return err
 	}
 	if op.From == local.FromHints {

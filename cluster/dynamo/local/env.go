@@ -69,7 +69,7 @@ func (en *Env) Init(host Host, opts *Options, number ring.Partition, r *ring.Rin
 	opts.rows = rows.Options{
 		Secret: opts.Secret, Elements: opts.Elements, LargeStrings: opts.LargeStrings, KeepsSiblings: opts.KeepsSiblings,
 		PackBytes: opts.Limits.PackBytes, TellRecent: opts.Limits.TellRecent, RankBlock: opts.Limits.RankBlock, MinGap: opts.Limits.MinGap,
-		StringBytes: opts.Limits.StringBytes, PackedHead: opts.PackedHead, StringHead: opts.StringHead,
+		StringBytes: opts.Limits.StringBytes, PackedHead: opts.PackedHead, StringHead: opts.StringHead, Defers: opts.Defers,
 	}
 	*en = Env{Host: host, Opts: opts, hooks: h, rowHost: rowHost{host, en}}
 	en.Store = rows.NewStore(&en.rowHost, &opts.rows)

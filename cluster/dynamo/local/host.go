@@ -70,6 +70,8 @@ type Options struct {
 	PackedHead rows.PackedHead
 	// StringHead saves the reads of strings that an operation does not need. It may be nil.
 	StringHead rows.StringHead
+	// Defers saves the reads of rows that are overwritten. It may be nil.
+	Defers rows.Defers
 	// HasRoom is object.Budget's; nil: no operation is refused for its memory.
 	HasRoom func(bytes int) bool
 	// Disks is nil if only the store knows when it is full.

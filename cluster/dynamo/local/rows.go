@@ -131,6 +131,26 @@ func (en *Env) LoadView(x *request.Execution, s *rows.Scratch, slot object.Slot,
 	return en.Store.Load(x.View.Keys, s, slot, rs)
 }
 
+// Overwritten returns rows.Scratch.Overwritten for an operation that is evaluated and stored in this step.
+func (en *Env) Overwritten(rs *object.ReadSet) object.HLC {
+	if rs.OnlyOverwrites() {
+		return en.Host.Now()
+	}
+	return 0
+}
+
+// OverwrittenBy returns rows.Scratch.Overwritten for a merge of the rows of a write. states are these rows.
+func OverwrittenBy(m *wire.Write, states []object.KeyState) object.HLC {
+	if !m.OnlyOverwrites() {
+		return 0
+	}
+	first := states[0].Row.Value.Stamp.HLC
+	for i := range states {
+		first = min(first, states[i].Row.Value.Stamp.HLC)
+	}
+	return max(first, 1) - 1
+}
+
 // PrefetchForLoad prefetches the fields that LoadView touches, and the placement.
 func (en *Env) PrefetchForLoad() {
 	prefetch.At(en, int(unsafe.Offsetof(en.Out)+unsafe.Offsetof(en.Out.Memory)))
@@ -277,8 +297,9 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 	if len(states) == 1 && states[0].Fill == nil {
 		en.Bufs.Clears = states[0].Row.Tombstone
 	}
+	en.Bufs.Overwritten = OverwrittenBy(m, states)
 	err = en.LoadView(x, &en.Bufs, slot, reads, FromData)
-	en.Bufs.Clears = object.Stamp{}
+	en.Bufs.Clears, en.Bufs.Overwritten = object.Stamp{}, 0
 	if err != nil {
 		return nil, err
 	}

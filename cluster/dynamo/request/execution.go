@@ -162,8 +162,12 @@ func (x *Execution) Limit(keys []object.KeyRef, lifetime func([]byte) int64, sta
 		if ttl == 0 || !x.Wrote(i) || !k.Exists() || k.ExpireAt() != 0 {
 			continue
 		}
-		at := stamp.Tick(last)
-		c := object.Change{Key: i, Tick: last, SetExpiry: true, ExpireAt: at.HLC.UnixMilli() + ttl}
+		tick := last
+		if k.Unread { // a deferred row has one stamp
+			tick = int(k.Row.Value.Stamp.HLC - stamp.HLC)
+		}
+		at := stamp.Tick(tick)
+		c := object.Change{Key: i, Tick: tick, SetExpiry: true, ExpireAt: at.HLC.UnixMilli() + ttl}
 		x.Mutation.Changes = append(x.Mutation.Changes, c)
 		k.Look(at.HLC)
 		k.Apply(&c, at)

@@ -61,7 +61,11 @@ func (tx *Transactions) Lend(now timing.Time, m *wire.MultiStep, step *wire.Slot
 	}
 	issued, ok := tx.Host.Tick(0, 1)
 	lent := wire.NewLent(len(keys))
-	if !ok || !tx.lendOwnRows(&s, step.Slot, issued, lent.Digests) {
+	if m.Unread && s.Overwrites {
+		tx.Bufs.Overwritten = issued // the coordinator's stamp will be later
+	}
+	ok = ok && tx.lendOwnRows(&s, step.Slot, issued, lent.Digests)
+	if tx.Bufs.Overwritten = 0; !ok {
 		return declined // a StepLock reports an error
 	}
 	h := tx.lender.begin(&s, step.Slot)

@@ -74,7 +74,7 @@ func (c *slotCheck) begin(slot object.Slot) object.Snapshot {
 	defer c.lock(c.partition)()
 	p := c.o.Partition(c.partition)
 	core, open := p.Core()
-	if !open || p.QuarantinedLocked() || c.inventories[c.partition].Scanning() || len(core.Lost()) > 0 {
+	if !open || p.QuarantinedLocked() || c.inventories[c.partition].MayHaveDeferred() || len(core.Lost()) > 0 {
 		return nil
 	}
 	for db := range uint8(object.DBCount) {

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/expiry"
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/datatype/object"
@@ -32,6 +33,8 @@ type Partition interface {
 	Core() (core *dynamo.Partition, open bool)
 	// QuarantinedLocked reports whether the partition's rows are unreadable until other nodes have replaced them.
 	QuarantinedLocked() bool
+	// AnnounceLocked reports the keys of a stored settlement to the node's background work.
+	AnnounceLocked([]rows.Count)
 }
 
 // Options are the parameters of a Counter.
@@ -41,6 +44,9 @@ type Options struct {
 	Left      object.Rows // cluster.Store.Left
 	Logger    *slog.Logger
 	Partition func(number int) Partition
+	// Deferrer is nil if the store has no deferred rows. MayDefer reports whether the node can do with counts that lack recent writes.
+	Deferrer Deferrer
+	MayDefer func() bool
 
 	// The receivers of each batch's results:
 	Counts  *keyspace.Counts
@@ -53,8 +59,9 @@ type Counter struct {
 	o           Options
 	inventories []*inventory.Partition // each is guarded by its partition's mutex
 
-	idle sync.Pool     // of *Batch
-	work chan struct{} // capacity 1: an inventory needs the rebuilder
+	idle     sync.Pool     // of *Batch
+	work     chan struct{} // capacity 1: an inventory needs the rebuilder
+	deferred chan struct{} // capacity 1: a partition has got deferred rows
 
 	mu       sync.Mutex // taken with a partition's mutex held
 	counting int        // partitions whose totals lack keys
@@ -64,9 +71,9 @@ type Counter struct {
 // store has no row in a key space.
 func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 	options := make([]inventory.Options, o.View.Ring().Partitions())
-	k := &Counter{o: o, work: make(chan struct{}, 1)}
+	k := &Counter{o: o, work: make(chan struct{}, 1), deferred: make(chan struct{}, 1)}
 	k.idle.New = func() any { return new(Batch) }
-	each := inventory.Options{Host: host{k}, Latest: latest, StepRows: StepRows}
+	each := inventory.Options{Host: host{k}, Latest: latest, StepRows: StepRows, ListedKeys: leastLimit / len(options)}
 	if empty(object.SpaceCounts) {
 		each.Empty = empty(object.SpaceData)
 	}
@@ -80,6 +87,7 @@ func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 		}
 		k.inventories = append(k.inventories, opened.Partition)
 		k.publish(opened.Totals)
+		k.publishDeferred(opened.Partition, 0)
 		if opened.Partition.Counting() {
 			k.addCounting(1)
 		}
@@ -88,6 +96,9 @@ func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 		}
 	}
 	k.addCounting(0) // marks the counts as complete if no partition is counting
+	if o.Deferrer != nil {
+		o.Deferrer.Follow(o.Counts.Deferred.InSlot)
+	}
 	return k
 }
 
@@ -119,13 +130,14 @@ func (k *Counter) PrepareLocked(inv *inventory.Partition, c *inventory.Change) *
 
 // CommitLocked publishes a stored batch. inv is the partition's Inventory.
 func (k *Counter) CommitLocked(partition int, inv *inventory.Partition, b *inventory.Batch) {
-	was := inv.Counting()
+	was, deferred := inv.Counting(), inv.Deferred()
 	inv.Commit(b)
 	now := inv.Counting()
 	if now && !was { // first, so that no reader takes the low counts for complete
 		k.addCounting(1)
 	}
 	k.publish(b.Updates)
+	k.publishDeferred(inv, deferred)
 	if was && !now {
 		k.addCounting(-1)
 	}
@@ -144,12 +156,12 @@ func (k *Counter) CommitLocked(partition int, inv *inventory.Partition, b *inven
 	}
 }
 
-// storeLocked stores a change of counts, and may use the reserve of a full disk. REQUIRES: c has no Writes.
+// storeLocked stores a change that no reader of keys can notice, and may use the reserve of a full disk.
 func (k *Counter) storeLocked(partition int, c inventory.Change) error {
 	inv := k.inventories[partition]
 	b := k.PrepareLocked(inv, &c)
 	defer k.Release(b)
-	_, err := k.o.Store.ApplyFreeing(b.Writes)
+	_, err := k.o.Store.ApplyFreeing(b.AppendedTo(c.Writes))
 	if err == nil {
 		k.CommitLocked(partition, inv, &b.Batch)
 	}
@@ -195,7 +207,17 @@ type host struct{ *Counter }
 func (h host) Get(dst, key []byte) ([]byte, error) { return h.o.Left.Get(dst, key) }
 
 func (h host) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	if h.o.Deferrer != nil {
+		return h.o.Deferrer.ScanStored(lo, hi, fn)
+	}
 	return h.o.Left.Scan(lo, hi, fn)
+}
+
+func (h host) Deferral(key []byte) (object.Deferral, error) {
+	if h.o.Deferrer == nil {
+		return object.Deferral{}, nil
+	}
+	return h.o.Deferrer.Deferral(key)
 }
 
 func (h host) Totals(at inventory.Place) inventory.Totals {
@@ -208,12 +230,9 @@ func (h host) Tombstone(at inventory.Place) object.Stamp {
 	if core, open := h.o.Partition(partition).Core(); open {
 		return core.DatabaseTombstone(at.DB)
 	}
-	var row object.DatabaseRow // the partition may be served again, with the totals that are counted now
-	encoded, err := h.Get(nil, object.AppendDatabaseKey(nil, h.o.View.FirstSlot(partition), at.DB))
-	if err != nil || encoded == nil || row.DecodeRow(encoded) != nil {
-		return object.Stamp{}
-	}
-	return row.Tombstone
+	// The partition may be served again, with the totals that are counted now.
+	tombstone, _ := inventory.StoredTombstone(h, h.o.View.FirstSlot(partition), at.DB) // an unreadable row counts as none
+	return tombstone
 }
 
 // inventoryOpeners is how many inventories are opened at a time.

@@ -89,6 +89,7 @@ func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
 	reads := a.assembly.Reads()
 	a.overwrites = onlyOverwrites(&reads, a.Options) && a.Options.UpgradeFinished()
 	a.heads = reads.HeadsSuffice() && !reads.Open && a.Options.UpgradeFinished()
+	a.unread = a.overwrites && reads.OnlyOverwrites() && a.Home == nil // a batch on hot keys may take further members
 	wants := wantsOf(&reads, 0)
 	if err := a.borrow(wants, likely); err != nil {
 		return false, err

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/invariants"
 )
 
 // loans are the keys that an attempt has locked, as their primaries have lent them.
@@ -35,6 +36,7 @@ type loans struct {
 	// Of the running evaluation:
 	overwrites bool // it replaces its keys without a look at them
 	heads      bool // wire.Step.Heads
+	unread     bool // wire.MultiStep.Unread
 }
 
 // part is a slot in which the attempt has asked for locks.
@@ -363,6 +365,7 @@ func (ls *loans) open(k *object.KeyState, w *want) error {
 	if err := object.DecodeLent(k, refs, l.bytes); err != nil {
 		return err
 	}
+	invariants.Assert(ls.unread || !k.Unread, "span: an evaluation needs a key that was lent unread")
 	l.whole = l.whole || !w.sampled && k.AllElements && !k.LiveOnly
 	if l.whole && len(l.asked) == 0 {
 		k.Runs = nil // a draft of the whole key has no use for its ends

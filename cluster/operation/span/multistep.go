@@ -211,6 +211,7 @@ func (ls *loans) lockTogether(calls []*Call) (left []*Call, err error) {
 	}
 	first := &calls[0].Step
 	s.template.Patience, s.template.Lasts, s.template.Home, s.template.Heads = first.Patience, first.Lasts, first.Home, first.Heads
+	s.template.Unread = ls.unread
 	outcomes := lock(t.courier, ls.host, calls)
 	ls.memory.exposed = ls.memory.exposed || s.silent
 	for i, o := range outcomes {

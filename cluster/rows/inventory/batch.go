@@ -23,6 +23,7 @@ type Change struct {
 	Emptied bool
 	Sized   bool // see Partition.Unsized
 	Save    bool // see Partition.Unsave
+	Passed  bool // the change ends a Pass that has settled all its keys
 }
 
 // Batch has the side rows of a Change. It can be used again.
@@ -39,11 +40,14 @@ type Batch struct {
 	buf   []byte
 	owner []byte // the last key that was listed for leftovers
 
+	deferred [][]byte // the key rows that get a deferred row
+	found    int64    // the deferred rows that a scan has found
+
 	bundles *object.Unbundler // nil until the change has a bundle
 }
 
 func (b *Batch) begin(p *Partition) {
-	*b = Batch{Writes: b.Writes[:0], Updates: b.Updates[:0], Due: Never, p: p, state: p.state, buf: b.buf[:0]}
+	*b = Batch{Writes: b.Writes[:0], Updates: b.Updates[:0], Due: Never, p: p, state: p.state, buf: b.buf[:0], deferred: b.deferred[:0]}
 }
 
 // Prepare fills b with the side rows of a change.
@@ -62,15 +66,26 @@ func (p *Partition) Prepare(b *Batch, c *Change) {
 			continue
 		}
 		data = true
+		key := w.Key
+		owner, deferred := object.CutDeferredKey(key)
+		if deferred && w.Row != nil {
+			key = owner
+		}
 		var count *rows.Count
-		if len(counts) > 0 && bytes.Equal(counts[0].Key, w.Key) {
+		if len(counts) > 0 && bytes.Equal(counts[0].Key, key) {
 			count, counts = &counts[0], counts[1:]
 		}
-		if w.End != nil {
+		switch {
+		case w.End != nil:
 			b.removeRange(w)
-		} else {
+		case deferred:
+			b.indexDeferred(owner, w.Row, count)
+		default:
 			b.index(w, count)
 		}
+	}
+	if c.Passed {
+		b.state.deferred = p.backlog.added
 	}
 	for i := range c.Counts {
 		b.count(&c.Counts[i], c.Lost)
@@ -141,6 +156,8 @@ func (b *Batch) load(l *Load) {
 // note takes over what a Load knows beside its totals and entries.
 func (b *Batch) note(l *Load) {
 	b.state.flags |= l.flags
+	b.state.deferred += l.deferred
+	b.found += l.deferred
 	b.p.o.Latest = max(b.p.o.Latest, l.latest)
 	if l.flags&(keysExpire|fieldsExpire) != 0 {
 		b.Due = min(b.Due, l.due)

@@ -18,6 +18,7 @@ const Never = math.MaxInt64
 const (
 	kindExpiry = iota
 	kindLeftovers
+	kindDeferred
 
 	kindLen  = object.SideKeyLen + 1
 	entryLen = kindLen + 8
@@ -131,10 +132,14 @@ func (b *Batch) index(w *object.Write, count *rows.Count) {
 		b.Writes = append(b.Writes, object.Write{Key: b.take(Entry{was, w.Key}.AppendKey(b.buf, o.First))})
 	}
 	if now != 0 {
-		b.Writes = append(b.Writes, entryWrite(b.take(Entry{now, w.Key}.AppendKey(b.buf, o.First))))
-		b.state.flags |= expires
-		b.Due = min(b.Due, now)
+		b.addEntry(Entry{now, w.Key}, expires)
 	}
+}
+
+func (b *Batch) addEntry(e Entry, kind flags) {
+	b.Writes = append(b.Writes, entryWrite(b.take(e.AppendKey(b.buf, b.p.o.First))))
+	b.state.flags |= kind
+	b.Due = min(b.Due, e.At)
 }
 
 // indexBundle is index for the element rows of a bundle.

@@ -11,7 +11,10 @@ import (
 
 // Host is the node of a Partition.
 type Host interface {
+	// Reader's Scan shows deferred rows as they are stored.
 	rows.Reader
+	// Deferral returns the deferred row of a key row, with the former row.
+	Deferral(key []byte) (object.Deferral, error)
 	// Totals returns the latest Update of a place that Open or a committed Batch had.
 	Totals(Place) Totals
 	// Tombstone returns the tombstone of a place's database. It includes the Change that is being prepared.
@@ -26,6 +29,8 @@ type Options struct {
 	Latest object.HLC
 	// StepRows limits the rows that one step reads.
 	StepRows int
+	// ListedKeys limits the keys with deferred rows that are listed in memory.
+	ListedKeys int
 	// Empty says that the store has no data rows.
 	Empty bool
 }
@@ -41,6 +46,7 @@ type Partition struct {
 	// used has a bit for each slot that has had totals. In a large partition, several slots share a bit.
 	used [4]uint64
 
+	backlog   backlog
 	tidyFrom  Entry
 	tidyAgain bool // fields were removed since the pass began
 }
@@ -72,6 +78,7 @@ func Open(o Options) (p *Partition, totals []Update, err error) {
 		for _, u := range totals {
 			p.use(u.Slot)
 		}
+		p.backlog.unlisted = p.state.deferred > 0
 		return p, totals, nil
 	}
 	p.state.widen(p.All())
@@ -143,6 +150,9 @@ func (p *Partition) Unsaved() bool { return p.unsaved }
 // Commit records that a batch is stored. The Host takes over its Updates.
 func (p *Partition) Commit(b *Batch) {
 	p.state = b.state
+	if len(b.deferred) > 0 || b.found > 0 {
+		p.commitBacklog(b)
+	}
 	if b.saves {
 		p.unsaved, p.damaged = false, false
 	}
@@ -176,6 +186,7 @@ const (
 	untidy                         // fields were removed without their entries
 	unsized                        // a collection of store formats 1 to 3 lacks its size
 	indexing                       // the scan adds entries
+	defers                         // the row of the state has the number of deferred rows. It is set only there
 )
 
 // state is the row that says that a partition has an inventory, and what is missing from it.
@@ -184,6 +195,8 @@ type state struct {
 	dbs   object.DBSet // their keys from next up to end are not counted
 	end   object.Slot
 	next  string // where the scan continues; empty if there is no scan
+
+	deferred int64 // see Partition.Deferred
 }
 
 // lacks reports whether a key is left to the scan.
@@ -205,7 +218,12 @@ func (s *state) widen(r Range) Range {
 
 func (s *state) row() []byte {
 	b := binary.BigEndian.AppendUint16([]byte{byte(s.flags)}, uint16(s.dbs))
-	return seal(append(binary.BigEndian.AppendUint16(b, uint16(s.end)), s.next...), 0)
+	b = binary.BigEndian.AppendUint16(b, uint16(s.end))
+	if s.deferred > 0 {
+		b[0] |= byte(defers)
+		b = binary.AppendVarint(b, s.deferred)
+	}
+	return seal(append(b, s.next...), 0)
 }
 
 func parseState(row []byte) (state, error) {
@@ -214,5 +232,13 @@ func parseState(row []byte) (state, error) {
 	if len(b) < fixed {
 		return state{}, errRow
 	}
-	return state{flags(b[0]), object.DBSet(binary.BigEndian.Uint16(b[1:])), object.Slot(binary.BigEndian.Uint16(b[3:])), string(b[fixed:])}, nil
+	s := state{flags: flags(b[0]) &^ defers, dbs: object.DBSet(binary.BigEndian.Uint16(b[1:])), end: object.Slot(binary.BigEndian.Uint16(b[3:]))}
+	width := 0
+	if flags(b[0])&defers != 0 {
+		if s.deferred, width = binary.Varint(b[fixed:]); s.deferred <= 0 {
+			return state{}, errRow
+		}
+	}
+	s.next = string(b[fixed+width:])
+	return s, nil
 }

@@ -92,7 +92,7 @@ func (p *Partition) Scan(b *Batch) error {
 	}
 	s.next = string(next)
 	if next == nil {
-		*s = state{flags: s.flags &^ indexing}
+		*s = state{flags: s.flags &^ indexing, deferred: s.deferred}
 	}
 	b.end()
 	return nil
@@ -137,7 +137,7 @@ func (p *Partition) countAtOnce(r Range, writes []object.Write, occupied func(Pl
 		return l.Count(key, row, p.o.Host.Tombstone(placeOf(key)))
 	}
 	for _, w := range slices.Backward(writes) {
-		if isKeyRow(w.Key) {
+		if object.IsKeyRow(w.Key) {
 			if err := count(w.Key, w.Row); err != nil {
 				return nil, false
 			}
@@ -170,6 +170,8 @@ type Load struct {
 	due    int64
 	latest object.HLC
 	owner  []byte
+
+	deferred int64 // rows
 }
 
 // Add adds a data row of any kind. tombstone is that of its database.
@@ -179,6 +181,11 @@ func (l *Load) Add(key, row []byte, tombstone object.Stamp) error {
 }
 
 func (l *Load) index(key, row []byte) {
+	if owner, deferred := object.CutDeferredKey(key); deferred {
+		l.Entries = append(l.Entries, entryWrite(appendDeferredEntry(nil, l.First, owner)))
+		l.deferred++
+		key = owner
+	}
 	expires, owner := classify(key)
 	if owner != nil && !bytes.Equal(owner, l.owner) {
 		entry := AppendLeftoversKey(nil, l.First, owner)
@@ -193,13 +200,9 @@ func (l *Load) index(key, row []byte) {
 	}
 }
 
-func isKeyRow(key []byte) bool {
-	return len(key) > object.ScanKeyLen && key[0] == object.SpaceData && object.KeyRowLen(key) == 0
-}
-
 // Count is Add without the entries.
 func (l *Load) Count(key, row []byte, tombstone object.Stamp) error {
-	if !isKeyRow(key) {
+	if !object.IsKeyRow(key) {
 		return nil
 	}
 	k := object.KeyState{Database: tombstone}

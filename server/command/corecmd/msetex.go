@@ -64,7 +64,7 @@ func (o *mSetEx) parseOptions(args [][]byte) (err resp.Error) {
 
 // Reads implements Op.
 func (o *mSetEx) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.Keys, Blind: o.when == always && !o.keepTTL, Heads: true}
+	return object.ReadSet{Keys: o.Keys, Blind: o.when == always && !o.keepTTL, Heads: true, Overwrites: allShort(o.values...)}
 }
 
 // Eval implements Op.

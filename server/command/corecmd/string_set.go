@@ -1,6 +1,8 @@
 package corecmd
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -19,7 +21,7 @@ func (*plainSet) Traits() command.Traits {
 
 // Reads implements Op.
 func (o *plainSet) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.Keys[:], Blind: true, Heads: true}
+	return object.ReadSet{Keys: o.Keys[:], Blind: true, Heads: true, Overwrites: allShort(o.value)}
 }
 
 // Eval implements Op.
@@ -43,7 +45,7 @@ func (o *expiringSet) Traits() command.Traits {
 
 // Reads implements Op.
 func (o *expiringSet) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.Keys[:], Blind: true, Heads: true}
+	return object.ReadSet{Keys: o.Keys[:], Blind: true, Heads: true, Overwrites: allShort(o.value)}
 }
 
 // Eval implements Op.
@@ -54,6 +56,11 @@ func (o *expiringSet) Eval(in *object.Input, _ *object.View, m *object.Mutation)
 	}
 	setUntil(m, 0, o.value, at, in.Now())
 	return resp.OK()
+}
+
+// allShort reports whether some strings suit object.ReadSet.Overwrites.
+func allShort(values ...[]byte) bool {
+	return !slices.ContainsFunc(values, func(v []byte) bool { return len(v) > object.ShortStringBytes })
 }
 
 // setUntil writes a value with an expiry, 0 for none. A value that would be born expired is a delete: an expiry hides
@@ -212,7 +219,7 @@ func newMSet(args [][]byte, db uint8, command string) (command.Op, resp.Value) {
 
 // Reads implements Op.
 func (o *mSet) Reads() object.ReadSet {
-	return object.ReadSet{Keys: o.Keys, Blind: !o.ifNoKey, Heads: true}
+	return object.ReadSet{Keys: o.Keys, Blind: !o.ifNoKey, Heads: true, Overwrites: allShort(o.values...)}
 }
 
 // Eval implements Op.

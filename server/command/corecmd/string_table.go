@@ -17,11 +17,11 @@ func stringCommands(l settings) []command.Command {
 		{Name: "getrange", Parse: parseGetRange, Hits: command.HitSeen},
 		{Name: "substr", Parse: parseGetRange, Hits: command.HitSeen},
 
-		{Name: "set", Parse: parseSet, Hits: command.HitWithGet, Heads: true},
+		{Name: "set", Parse: parseSet, Hits: command.HitWithGet, Heads: true, Overwrites: withoutCondition},
 		{Name: "setnx", Parse: parseMSetNX, Notify: command.NotifyAs("set"), Heads: true},
-		{Name: "setex", Parse: setExpiring("setex", command.AfterSeconds), Notify: command.NotifyAs("set"), Heads: true},
-		{Name: "psetex", Parse: setExpiring("psetex", command.AfterMillis), Notify: command.NotifyAs("set"), Heads: true},
-		{Name: "mset", Parse: parseMSet, Split: command.SplitPairs, Notify: notifyPairs, Heads: true},
+		{Name: "setex", Parse: setExpiring("setex", command.AfterSeconds), Notify: command.NotifyAs("set"), Heads: true, Overwrites: inEveryForm},
+		{Name: "psetex", Parse: setExpiring("psetex", command.AfterMillis), Notify: command.NotifyAs("set"), Heads: true, Overwrites: inEveryForm},
+		{Name: "mset", Parse: parseMSet, Split: command.SplitPairs, Notify: notifyPairs, Heads: true, Overwrites: inEveryForm},
 		{Name: "msetex", Parse: parseMSetEx, Notify: notifyPairs, Heads: true},
 		{Name: "lcs", Parse: l.parseLCS, Hits: command.HitSeen},
 		{Name: "msetnx", Parse: parseMSetNX, Notify: notifyPairs, Heads: true},
@@ -62,3 +62,8 @@ func notifyPairs(o *command.Noting, ts []command.Touch) {
 		t.Before = true
 	}
 }
+
+func inEveryForm(int) bool { return true }
+
+// withoutCondition is true of a SET whose options come in pairs, as an expiry does.
+func withoutCondition(args int) bool { return args%2 == 1 }

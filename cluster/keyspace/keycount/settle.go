@@ -1,0 +1,272 @@
+package keycount
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/rondokv/rondo/cluster/rows/inventory"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/stdx"
+)
+
+const (
+	// A node may have leastLimit deferred rows, or one for every limitShare of its keys. A pass then finds several rows in each stretch of
+	// a table that one read fetches, whatever the size of the node.
+	leastLimit = 1 << 16
+	limitShare = 4
+	// warmedKeys is how many keys a pass fetches at once, and lockedKeys how many of them it settles under one lock.
+	warmedKeys = 128
+	lockedKeys = 32
+	// roundPause lets rows gather between two rounds, and failedPause follows a round that has left rows.
+	roundPause  = 10 * time.Millisecond
+	failedPause = time.Second
+	// scriptRows is how many rows SettleAllLocked settles at most.
+	scriptRows = 256
+)
+
+// Deferrer is the part of a store that keeps overwrites as deferred rows. engine.Deferrer describes its methods.
+type Deferrer interface {
+	Follow(inSlot func(object.Slot) bool)
+	Cold() bool
+	Saves(key []byte) bool
+	Deferral(key []byte) (object.Deferral, error)
+	ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error
+	Met() <-chan []byte
+	Warm(keys [][]byte, yield func()) (reads int)
+	Settler(backlog func() float64) (yield func())
+	Rest(reads int, backlog float64) time.Duration
+}
+
+// DeferredLimit returns how many deferred rows the node may have.
+func (k *Counter) DeferredLimit() int64 {
+	var keys int64
+	for db := range uint8(object.DBCount) {
+		keys += k.o.Counts.Keys(db)
+	}
+	return max(keys/limitShare, leastLimit)
+}
+
+func (k *Counter) backlog() float64 {
+	return float64(k.o.Counts.Deferred.Rows()) / float64(k.DeferredLimit())
+}
+
+// Defers reports whether overwrites of keys that are not in memory are deferred at present. It does not block.
+func (k *Counter) Defers() bool {
+	return k.o.Deferrer != nil && k.o.Deferrer.Cold() && k.o.MayDefer() && k.o.Counts.Deferred.Rows() < k.DeferredLimit()
+}
+
+// DefersKeyLocked implements rows.Defers.
+func (k *Counter) DefersKeyLocked(slot object.Slot, key []byte, upTo object.HLC) bool {
+	return k.Defers() && k.inventories[k.o.View.PartitionOf(slot)].Admits(upTo) && k.o.Deferrer.Saves(key)
+}
+
+// publishDeferred follows a change of an inventory. was is its former number of deferred rows.
+func (k *Counter) publishDeferred(inv *inventory.Partition, was int64) {
+	d, all := &k.o.Counts.Deferred, inv.All()
+	if some := inv.MayHaveDeferred(); some != d.InSlot(all.First) {
+		d.Mark(all.First, all.End, some)
+	}
+	if inv.Deferred() == was {
+		return
+	}
+	d.Add(inv.Deferred() - was)
+	if was == 0 {
+		select {
+		case k.deferred <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// SettleWrittenLocked settles the deferred rows of the key rows that a batch writes. It must precede PrepareLocked.
+func (k *Counter) SettleWrittenLocked(partition int, inv *inventory.Partition, ws []object.Write) error {
+	if !inv.MayHaveDeferred() {
+		return nil
+	}
+	s := k.newSettlement()
+	if err := inv.SettleWritten(&s, ws); err != nil {
+		return err
+	}
+	return k.storeSettlementLocked(partition, &s)
+}
+
+func (k *Counter) newSettlement() (s inventory.Settlement) {
+	if k.o.View.Alone() {
+		s.Purge = k.o.View.Clock.Read()
+	}
+	return s
+}
+
+// storeSettlementLocked stores a settlement, and may use the reserve of a full disk. Nobody waits for it: after a crash the rows are deferred again.
+func (k *Counter) storeSettlementLocked(partition int, s *inventory.Settlement) error {
+	if len(s.Writes) == 0 && !s.Passed {
+		return nil
+	}
+	p := k.o.Partition(partition)
+	core, open := p.Core()
+	if open {
+		s.Lost = core.Lost()
+	}
+	if err := k.storeLocked(partition, s.Change); err != nil {
+		return fmt.Errorf("store settled writes: %w", err)
+	}
+	if s.DropsElements && open {
+		core.ForgetCollections()
+	}
+	p.AnnounceLocked(s.Counts)
+	return nil
+}
+
+// SettleAllLocked settles all deferred rows if they are few, and reports whether none is left. REQUIRES: all partitions are locked.
+func (k *Counter) SettleAllLocked() bool {
+	if k.o.Counts.Deferred.Rows() > scriptRows {
+		return false
+	}
+	warm := func(keys [][]byte) { k.o.Deferrer.Warm(keys, func() {}) }
+	for i, inv := range k.inventories {
+		if inv.Deferred() == 0 {
+			continue
+		}
+		s := k.newSettlement()
+		if inv.SettleAll(&s, warm) != nil || k.storeSettlementLocked(i, &s) != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// Settle settles deferred rows until ctx ends.
+func (k *Counter) Settle(ctx context.Context) {
+	if k.o.Deferrer == nil {
+		return
+	}
+	var met sync.WaitGroup
+	defer met.Wait()
+	met.Go(func() { k.settleMet(ctx) })
+	d := &k.o.Counts.Deferred
+	for failed := false; ctx.Err() == nil; {
+		var err error
+		d.Round(func() bool {
+			err = k.round(ctx)
+			return err == nil
+		})
+		if err != nil && !failed && ctx.Err() == nil && !errors.Is(err, errScanning) {
+			k.o.Logger.Error("deferred writes are not counted yet", "error", err)
+		}
+		failed = err != nil
+		k.awaitRound(ctx, failed)
+	}
+}
+
+// awaitRound returns when the next round is due.
+func (k *Counter) awaitRound(ctx context.Context, failed bool) {
+	d := &k.o.Counts.Deferred
+	if failed {
+		_ = stdx.Sleep(ctx, failedPause) // the caller looks at ctx
+		return
+	}
+	if d.Rows() == 0 {
+		select {
+		case <-ctx.Done():
+		case <-k.deferred:
+		}
+	}
+	select {
+	case <-ctx.Done():
+	case <-d.Wanted():
+	case <-time.After(roundPause):
+	}
+}
+
+// round makes a pass over each partition with deferred rows. A partition that fails does not stop the others.
+func (k *Counter) round(ctx context.Context) (failed error) {
+	wanted := k.o.Counts.Deferred.Wanted()
+	yield := k.o.Deferrer.Settler(func() float64 { return max(k.backlog(), float64(len(wanted))) }) // a waiting client counts as a full backlog
+	for i := range k.inventories {
+		if !k.o.Counts.Deferred.InSlot(k.o.View.FirstSlot(i)) {
+			continue
+		}
+		if err := k.pass(ctx, i, yield); err != nil {
+			failed = fmt.Errorf("partition %d: %w", i, err)
+		}
+	}
+	return failed
+}
+
+var errScanning = errors.New("its index is being built")
+
+func (k *Counter) pass(ctx context.Context, partition int, yield func()) error {
+	pass, err := k.beginPass(partition)
+	if pass == nil {
+		return err
+	}
+	var unreadable error // the pass goes on behind such a key
+	for last := false; !last && err == nil; {
+		var keys [][]byte
+		if keys, last, err = pass.Next(warmedKeys); err != nil {
+			break
+		}
+		reads := k.o.Deferrer.Warm(keys, yield)
+		for more := true; more && err == nil; {
+			n := min(len(keys), lockedKeys)
+			more = n < len(keys)
+			err = k.settleListed(partition, keys[:n], last && !more, &unreadable)
+			keys = keys[n:]
+			yield()
+		}
+		err = errors.Join(err, stdx.Sleep(ctx, k.o.Deferrer.Rest(reads, k.backlog())))
+	}
+	if err = errors.Join(err, unreadable); err != nil {
+		defer k.lock(partition)()
+		pass.Abandon()
+	}
+	return err
+}
+
+// beginPass returns nil if the partition gets no pass.
+func (k *Counter) beginPass(partition int) (*inventory.Pass, error) {
+	defer k.lock(partition)()
+	switch inv := k.inventories[partition]; {
+	case inv.Deferred() == 0:
+		return nil, nil
+	case inv.Scanning():
+		return nil, errScanning
+	default:
+		return inv.BeginPass(), nil
+	}
+}
+
+// settleListed settles some keys of a pass. It notes the error of a key that it leaves out in unreadable.
+func (k *Counter) settleListed(partition int, keys [][]byte, last bool, unreadable *error) error {
+	defer k.lock(partition)()
+	inv, s := k.inventories[partition], k.newSettlement()
+	for _, key := range keys {
+		if err := inv.SettleListed(&s, key); err != nil {
+			*unreadable = err
+		}
+	}
+	if inv.Scanning() {
+		*unreadable = errScanning
+	}
+	s.Passed = last && *unreadable == nil
+	return k.storeSettlementLocked(partition, &s)
+}
+
+// settleMet settles the keys that are read. Their rows are in memory, and a key may enter the row cache only afterwards.
+func (k *Counter) settleMet(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case key := <-k.o.Deferrer.Met():
+			slot, _, _ := object.ParseScanKey(key)
+			i := k.o.View.PartitionOf(slot)
+			unlock := k.lock(i)
+			_ = k.SettleWrittenLocked(i, k.inventories[i], []object.Write{{Key: key}}) // the next pass meets an error again
+			unlock()
+		}
+	}
+}

@@ -1,0 +1,234 @@
+package inventory
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/rondokv/rondo/cluster/rows"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// The totals leave out deferred rows, and count the former key rows. To settle a deferred row is to store it as its key row. That happens
+// before any other write of the key row, and otherwise in a pass over the partition. See docs/design/overwrites.md.
+
+// backlog names the deferred rows that the next pass must settle.
+type backlog struct {
+	added int64    // deferred rows since the last pass began
+	keys  [][]byte // their key rows, unless they are unlisted
+	// unlisted says that the next pass must read the index. A scan of the index passes all deleted entries, so it is worth its cost only
+	// for many rows.
+	unlisted bool
+}
+
+func appendDeferredEntry(dst []byte, first object.Slot, key []byte) []byte {
+	return append(append(object.AppendSideKey(dst, object.SpaceExpiry, first), kindDeferred), key...)
+}
+
+// Deferred returns about how many deferred rows the partition has. It is 0 only if there are none, except while the partition is Scanning.
+func (p *Partition) Deferred() int64 { return p.state.deferred }
+
+// MayHaveDeferred reports whether the partition may have deferred rows.
+func (p *Partition) MayHaveDeferred() bool { return p.state.deferred > 0 || p.Scanning() }
+
+// Admits reports whether an overwrite above a time may be deferred. It must be later than all stored rows.
+func (p *Partition) Admits(above object.HLC) bool { return p.o.Latest <= above && !p.Scanning() }
+
+// ExpiresSoon reports whether the expiry of a deferred row gets its entry at once, so that the sweep is on time. If the row is replaced,
+// that entry stays until it is due. So a later expiry gets its entry only when the row is settled.
+func ExpiresSoon(at int64, written object.HLC) bool {
+	const hour = 3_600_000
+	return at-written.UnixMilli() <= hour
+}
+
+// indexDeferred adds or removes the entries of a deferred row. count is that of its write.
+func (b *Batch) indexDeferred(key, row []byte, count *rows.Count) {
+	first := b.p.o.First
+	entry := b.take(appendDeferredEntry(b.buf, first, key))
+	if row == nil {
+		b.Writes = append(b.Writes, object.Write{Key: entry})
+		b.state.deferred = max(b.state.deferred-1, 1) // only the end of a pass proves that none is left
+		return
+	}
+	b.Writes = append(b.Writes, entryWrite(entry))
+	b.state.deferred++
+	b.deferred = append(b.deferred, key)
+	if at := ExpiryOf(row); at != 0 && ExpiresSoon(at, count.Latest) {
+		b.addEntry(Entry{at, key}, keysExpire)
+	}
+}
+
+// commitBacklog adds the deferred rows of a stored batch to the backlog.
+func (p *Partition) commitBacklog(b *Batch) {
+	l := &p.backlog
+	l.added += int64(len(b.deferred)) + b.found
+	l.unlisted = l.unlisted || b.found > 0 || len(l.keys)+len(b.deferred) > p.o.ListedKeys
+	if l.unlisted {
+		l.keys = nil
+		return
+	}
+	for _, key := range b.deferred {
+		l.keys = append(l.keys, bytes.Clone(key))
+	}
+}
+
+// Pass walks over the keys that had deferred rows at its beginning. A partition has one pass at a time.
+type Pass struct {
+	p    *Partition
+	keys [][]byte // that are left, if the pass reads no index
+	from []byte   // in the index; nil if the pass reads none
+}
+
+// BeginPass begins a pass. The driver must end it with a Change that has Passed set, or with Abandon.
+func (p *Partition) BeginPass() *Pass {
+	pass := &Pass{p: p, keys: p.backlog.keys}
+	slices.SortFunc(pass.keys, bytes.Compare)
+	if p.backlog.unlisted {
+		pass.from = appendDeferredEntry(nil, p.o.First, nil)
+	}
+	p.backlog = backlog{}
+	return pass
+}
+
+// Next returns the engine keys of up to so many key rows, in ascending order, and whether they are the last. It needs no lock.
+func (s *Pass) Next(most int) (keys [][]byte, last bool, err error) {
+	if s.from == nil {
+		n := min(most, len(s.keys))
+		keys, s.keys = s.keys[:n], s.keys[n:]
+		return keys, len(s.keys) == 0, nil
+	}
+	o := &s.p.o
+	var bad error
+	err = o.Host.Scan(s.from, append(object.AppendSideKey(nil, object.SpaceExpiry, o.First), kindDeferred+1), func(entry, _ []byte) bool {
+		if !object.IsKeyRow(entry[kindLen:]) {
+			bad = errRow
+			return false
+		}
+		keys = append(keys, bytes.Clone(entry[kindLen:]))
+		return len(keys) < most
+	})
+	if len(keys) > 0 {
+		s.from = append(appendDeferredEntry(s.from[:0], o.First, keys[len(keys)-1]), 0)
+	}
+	return keys, len(keys) < most, errors.Join(err, bad)
+}
+
+// Abandon ends a pass that has not settled all its keys.
+func (s *Pass) Abandon() { s.p.backlog.keys, s.p.backlog.unlisted = nil, true }
+
+// Settlement is the change that settles some deferred rows.
+type Settlement struct {
+	Change
+	// Purge is up to where a deleted key leaves no row. It is 0 unless the node is standalone.
+	Purge object.HLC
+	// DropsElements says that the driver must drop what it caches of collections.
+	DropsElements bool
+
+	keys map[string]bool
+	// precedes says that the Host's tombstones include a Change that follows the settlement, and may never be stored.
+	precedes bool
+}
+
+// SettleWritten adds the deferred rows of the key rows that a batch writes. The settlement must be stored before that batch is prepared.
+func (p *Partition) SettleWritten(s *Settlement, ws []object.Write) error {
+	s.precedes = true
+	for i := range ws {
+		if ws[i].End != nil || !object.IsKeyRow(ws[i].Key) {
+			continue
+		}
+		if _, err := p.Settle(s, ws[i].Key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// SettleListed is Settle for a key of a pass. It also removes an entry without a row.
+func (p *Partition) SettleListed(s *Settlement, key []byte) error {
+	found, err := p.Settle(s, key)
+	if !found && err == nil {
+		s.Writes = append(s.Writes, object.Write{Key: object.AppendDeferredSub(slices.Clip(key))})
+	}
+	return err
+}
+
+// SettleAll adds all deferred rows, apart from any Pass. warm is called with their key rows first. REQUIRES: they are few.
+func (p *Partition) SettleAll(s *Settlement, warm func(keys [][]byte)) error {
+	all := Pass{p: p, from: appendDeferredEntry(nil, p.o.First, nil)}
+	keys, _, err := all.Next(math.MaxInt)
+	warm(keys)
+	for i := 0; i < len(keys) && err == nil; i++ {
+		err = p.SettleListed(s, keys[i])
+	}
+	return err
+}
+
+// Settle adds the deferred row of a key row, and reports whether it has one. An error leaves s as it was.
+func (p *Partition) Settle(s *Settlement, key []byte) (found bool, err error) {
+	if s.keys[string(key)] {
+		return true, nil
+	}
+	d, err := p.o.Host.Deferral(key)
+	at := placeOf(key)
+	tombstone := p.o.Host.Tombstone(at)
+	if err == nil && d.Row != nil && s.precedes {
+		tombstone, err = StoredTombstone(p.o.Host, p.o.First, at.DB)
+	}
+	if err == nil && d.Row != nil {
+		err = s.add(key, &d, tombstone)
+	}
+	if err != nil {
+		return false, fmt.Errorf("settle a deferred write: %w", err)
+	}
+	return d.Row != nil, nil
+}
+
+// StoredTombstone reads the tombstone of a database in the partition that begins at a slot.
+func StoredTombstone(r rows.Reader, first object.Slot, db uint8) (object.Stamp, error) {
+	var row object.DatabaseRow
+	encoded, err := r.Get(nil, object.AppendDatabaseKey(nil, first, db))
+	if encoded != nil {
+		err = row.DecodeRow(encoded)
+	}
+	return row.Tombstone, err
+}
+
+func (s *Settlement) add(key []byte, d *object.Deferral, tombstone object.Stamp) error {
+	was, now := object.KeyState{Database: tombstone}, object.KeyState{Database: tombstone}
+	row, err := d.Resolve(nil)
+	if err == nil {
+		err = now.Row.DecodeRow(row)
+	}
+	if err == nil && d.Former != nil {
+		err = was.Row.DecodeRow(d.Former)
+	}
+	if err != nil {
+		return err
+	}
+	if s.keys == nil {
+		s.keys = make(map[string]bool)
+	}
+	s.keys[string(key)] = true
+	if s.Purge != 0 && now.Row.Value.Kind == object.ValueNone && now.Row.Collect(tombstone, s.Purge) {
+		row = nil
+	}
+	key = slices.Clip(key)
+	s.Writes = append(s.Writes, object.Write{Key: key, Row: row, WasShort: was.Row.Value.Len() < object.MinHeadString})
+	s.Writes = append(s.Writes, object.Write{Key: object.AppendDeferredSub(key)})
+	if d.StringRow {
+		s.Writes = append(s.Writes, object.Write{Key: object.AppendStringSub(key)})
+	}
+	if was.Row.HasElements && was.Row.Packed == nil {
+		lo, hi := object.ElementRange(key)
+		s.Writes = append(s.Writes, object.Write{Key: lo, End: hi})
+		s.DropsElements = true
+	}
+	at := placeOf(key)
+	s.Counts = append(s.Counts, rows.Count{
+		Slot: at.Slot, DB: at.DB, Key: key, Before: rows.PresenceOf(&was), After: rows.PresenceOf(&now),
+		News: rows.News{Quiet: true}, Loaded: true, OldExpiry: was.Row.Expiry.At,
+	})
+	return nil
+}

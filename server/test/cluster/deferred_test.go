@@ -1,0 +1,227 @@
+package cluster_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/test/memstore"
+	"github.com/rondokv/rondo/test/servertest"
+	"github.com/rondokv/rondo/test/testseed"
+)
+
+// coldDisk makes a real store defer every overwrite.
+type coldDisk struct {
+	engine.Deferrer
+	deferred *atomic.Int64
+}
+
+func (coldDisk) Cold() bool { return true }
+
+func (d coldDisk) Saves([]byte) bool {
+	d.deferred.Add(1)
+	return true
+}
+
+// startOnColdDisks starts a cluster on real stores, and counts the keys that they leave unread.
+func startOnColdDisks(t *testing.T, nodes int, deferred *atomic.Int64) *servertest.Cluster {
+	stores := make([]*engine.Store, nodes)
+	for i := range stores {
+		s, err := engine.Open(t.TempDir(), engine.Options{MemTableBytes: 256 << 10, RowCacheBytes: 1 << 20, DiskReserve: -1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = s.Close() }) // the directory is deleted next
+		stores[i] = s
+	}
+	return servertest.StartCluster(t, servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, RealTime: true, ChangeNode: func(o *cluster.Options) {
+		s := stores[o.ID-1]
+		warmer := engine.Warmer{Store: s}
+		o.Store, o.Deferrer, o.ReadRange = s, coldDisk{engine.Deferrer{Store: s}, deferred}, s.ReadRange
+		o.Disk, o.UseHeads, o.StringHead = warmer, warmer.UseHeads, warmer.StringHead
+	}})
+}
+
+// commandsBesideOverwrites returns a pipeline. Its times lie far in the past or in the future, so that its replies depend on no clock.
+func commandsBesideOverwrites(r *rand.Rand) string {
+	forms := []string{
+		"SET K V", "SET K V", "SET K V", "SET K 7", "SET K V EXAT 99999999999", "SET K V EXAT 1", "MSET K V L V", "SET K V; SET L V; SET K 1",
+		"MULTI; SET K V; SET L V; EXEC", "MULTI; SET K V; GET K; EXEC", "SET K V KEEPTTL",
+		"MULTI; SET K V EXAT 99999999999; SET L V; SET K V; EXEC", "SET K V; SET L V EXAT 99999999999; SET K V EXAT 1; MSET K V L V", "SET K V NX", "SET K V GET",
+		"GET K", "MGET K L", "TYPE K", "EXISTS K L", "STRLEN K", "EXPIRETIME K", "EXPIREAT K 88888888888", "PERSIST K", "DEL K", "RENAME K L",
+		"INCRBY K 5", "APPEND K V", "SETRANGE K 20000 V", "DEL K; HSET K a V b V c V d V", "HSET K e 1", "HLEN K", "HGET K a", "DEL K; RPUSH K V V V",
+		"LRANGE K 0 -1", "DBSIZE", "KEYS *", "EVAL return(redis.call('get',KEYS[1])) 1 K", "SELECT 1", "SELECT 0",
+	}
+	if r.IntN(300) == 0 {
+		return []string{"FLUSHDB", "FLUSHALL"}[r.IntN(2)]
+	}
+	value := fmt.Sprint(r.Uint32(), strings.Repeat("v", []int{1, 600, 3000, 17000}[r.IntN(7)/2]))
+	var words []string
+	for word := range strings.FieldsSeq(forms[r.IntN(len(forms))]) {
+		switch bare := strings.TrimSuffix(word, ";"); bare {
+		case "K", "L":
+			word = fmt.Sprint("key", r.IntN(12)) + word[1:]
+		case "V":
+			word = value + word[1:]
+		}
+		words = append(words, word)
+	}
+	return strings.Join(words, " ")
+}
+
+func repliesInAnyOrder(c *servertest.Client, commands string) string {
+	if commands != "KEYS *" {
+		return c.Pipelined(commands)
+	}
+	keys := c.Do("KEYS", "*")
+	slices.SortFunc(keys.Elems, func(a, b resp.Value) int { return strings.Compare(a.Str, b.Str) })
+	return servertest.Show(keys)
+}
+
+func TestDeferredWritesChangeNoAnswer(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			var deferred atomic.Int64
+			w, twin := startOnColdDisks(t, nodes, &deferred), servertest.NewServer(t).DialForward()
+			c, r := w.Dial(0), testseed.Rand()
+			for i := range testseed.Size(20000, 1000) {
+				commands := commandsBesideOverwrites(r)
+				if got, want := repliesInAnyOrder(c, commands), repliesInAnyOrder(twin, commands); got != want {
+					t.Fatalf("step %d, %.80s:\n got %.200s\nwant %.200s", i, commands, got, want)
+				}
+			}
+			if deferred.Load() == 0 {
+				t.Error("no write was deferred")
+			}
+			for _, n := range w.Nodes {
+				servertest.Eventually(t, "the counts equal those of the twin", func() bool {
+					return !n.Counting().Estimated && fmt.Sprint(":", n.Keyspace().Databases()[0].Keys) == twin.Pipelined("SELECT 0; DBSIZE")[len("OK; "):]
+				})
+			}
+		})
+	}
+}
+
+// startWithBusyDisks starts a cluster that defers all overwrites, and settles none of them before release is called.
+func startWithBusyDisks(t *testing.T, nodes int, reads *atomic.Int64) (w *servertest.Cluster, release func()) {
+	gate, stores := make(chan struct{}), make([]*memstore.Locked, nodes)
+	for i := range stores {
+		stores[i] = memstore.WithLock(memstore.New())
+	}
+	w = servertest.StartCluster(t, servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, Stores: stores, ChangeNode: func(o *cluster.Options) {
+		o.Store, o.Deferrer = keyReads{o.Store, reads}, &memstore.Deferrer{Store: stores[o.ID-1], Gate: gate}
+	}})
+	return w, func() { close(gate) }
+}
+
+func TestOnlyDBSizeWaitsForDeferredWrites(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			w, release := startWithBusyDisks(t, nodes, new(atomic.Int64))
+			c, counter := w.Dial(0), w.Dial(0)
+			for i, key := range []string{"a", "{a}b", "a"} {
+				c.Want("OK", "SET", key, fmt.Sprint(i+1))
+			}
+			counter.SendAll("DBSIZE")
+			began := time.Now()
+			c.WantPipelined(`"3"; ["{a}b"]; :2; OK`, "GET a; KEYS *b; EXISTS a {a}b; SET c 4")
+			if got := w.Servers[0].DialCluster().Pipelined("CLUSTER COUNTKEYSINSLOT 15495"); got != ":2" {
+				t.Errorf("the slot of a has %s keys", got)
+			}
+			if c.Do("RANDOMKEY").Kind != resp.KindBulk || time.Since(began) > time.Second || !w.Nodes[0].Counting().Estimated {
+				t.Errorf("after %v, the counts are %+v", time.Since(began), w.Nodes[0].Counting())
+			}
+			counter.Next("-" + keyspace.ErrSettling.Error())
+			counter.SendAll("DBSIZE")
+			<-time.After(time.Second)
+			release()
+			counter.Next(":3")
+		})
+	}
+}
+
+// keyReads counts the key rows that a node reads.
+type keyReads struct {
+	cluster.Store
+	count *atomic.Int64
+}
+
+func (s keyReads) Get(dst, key []byte) ([]byte, error) {
+	if object.IsKeyRow(key) {
+		s.count.Add(1)
+	}
+	return s.Store.Get(dst, key)
+}
+
+func TestNoReplicaReadsForAnOverwrite(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			var reads atomic.Int64
+			w, release := startWithBusyDisks(t, nodes, &reads)
+			defer release()
+			c := w.Dial(0)
+			c.Want("OK", "FLUSHALL")                                                                       // later writes carry its tombstone
+			c.Want(":1", "MSETNX", "a", "0", "b", "0", "c", "0", "d", "0", "cached:a", "0", "cached:b", "0") // the primaries lead their registers afterwards
+			for _, step := range []struct {
+				commands string
+				reads    bool
+			}{
+				{"SET a 1", false}, {"SET a 1 EX 9999", false}, {"SETEX a 9999 1", false}, {"MSET a 1 b 1 c 1", false},
+				{"SET a 1; SETEX b 9999 1; MSET c 1 d 1", false}, {"MULTI; SET cached:a 1; SET cached:b 1; EXEC", false},
+				{"SET a 1 XX", true}, {"MULTI; SET a 1; INCR b; EXEC", true},
+			} {
+				<-time.After(time.Second)
+				reads.Store(0)
+				if got := c.Pipelined(step.commands); strings.Contains(got, "ERR") {
+					t.Errorf("%s: %s", step.commands, got)
+				}
+				<-time.After(time.Second)
+				if n := reads.Load(); n > 0 != step.reads {
+					t.Errorf("%s reads %d key rows", step.commands, n)
+				}
+			}
+		})
+	}
+}
+
+func TestDeferredWriteExpiresAndIsFlushed(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			w, release := startWithBusyDisks(t, nodes, new(atomic.Int64))
+			c := w.Dial(0)
+			c.WantPipelined("OK; OK; OK; OK; OK", "SELECT 1; SET flushed 1; FLUSHDB; SELECT 0; SET short 1 EX 1")
+			c.Want("OK", "SET", "stays", "1")
+			<-time.After(time.Minute)
+			c.WantPipelined(`nil; ["stays"]`, "GET short; KEYS *")
+			release()
+			c.WantPipelined(":1; OK; :0; nil", "DBSIZE; SELECT 1; DBSIZE; GET flushed")
+		})
+	}
+}
+
+func TestDeferredWritesAreLimited(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs 65,536 writes")
+	}
+	servertest.RunVirtual(t, "standalone", func(t *testing.T) {
+		w, release := startWithBusyDisks(t, 1, new(atomic.Int64))
+		c, limit := w.Dial(0), w.Nodes[0].Counting().DeferredLimit
+		for i := range limit + 100 {
+			c.Want("OK", "SET", fmt.Sprint(i), "v")
+		}
+		if got := w.Nodes[0].Counting().Deferred; got != limit {
+			t.Errorf("%d writes are deferred, want %d", got, limit)
+		}
+		release()
+		c.Want(fmt.Sprint(":", limit+100), "DBSIZE")
+	})
+}

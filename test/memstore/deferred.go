@@ -1,0 +1,78 @@
+package memstore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+// Deferral returns the deferred row of a key row, with the former row.
+func (s *Store) Deferral(key []byte) (d object.Deferral, err error) {
+	if !s.deferred || !object.IsKeyRow(key) {
+		return d, nil
+	}
+	if d.Row, err = s.getStored(nil, object.AppendDeferredSub(slices.Clip(key))); d.Row == nil {
+		return d, err
+	}
+	d.Former, err = s.getStored(nil, key)
+	d.StringRow = object.PeekDetached(d.Former) != 0
+	return d, err
+}
+
+func isDeferred(w object.Write) bool {
+	_, deferred := object.CutDeferredKey(w.Key)
+	return deferred
+}
+
+// stored is the object.Scanner of the rows as they are stored.
+type stored struct{ s *Store }
+
+func (r stored) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
+	return r.s.ScanStored(lo, hi, fn)
+}
+
+// Deferrer is the keycount.Deferrer of a store whose rows all count as cold, so every overwrite is deferred.
+type Deferrer struct {
+	Store *Locked
+	// Gate, unless it is nil, holds up each step of a pass until it receives or is closed.
+	Gate chan struct{}
+}
+
+// Follow does nothing.
+func (*Deferrer) Follow(func(object.Slot) bool) {}
+
+// Cold returns true.
+func (*Deferrer) Cold() bool { return true }
+
+// Saves returns true.
+func (*Deferrer) Saves([]byte) bool { return true }
+
+// Deferral is Store.Deferral.
+func (d *Deferrer) Deferral(key []byte) (object.Deferral, error) {
+	d.Store.mu.Lock()
+	defer d.Store.mu.Unlock()
+	return d.Store.s.Deferral(key)
+}
+
+// ScanStored is Store.ScanStored. fn runs without the mutex.
+func (d *Deferrer) ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error {
+	return d.Store.copy().ScanStored(lo, hi, fn)
+}
+
+// Met returns a channel that never receives.
+func (*Deferrer) Met() <-chan []byte { return nil }
+
+// Warm waits at the Gate.
+func (d *Deferrer) Warm([][]byte, func()) (reads int) {
+	if d.Gate != nil {
+		<-d.Gate
+	}
+	return 0
+}
+
+// Settler returns a function that does nothing.
+func (*Deferrer) Settler(func() float64) (yield func()) { return func() {} }
+
+// Rest returns 0.
+func (*Deferrer) Rest(int, float64) time.Duration { return 0 }
