@@ -169,7 +169,7 @@ func TestNoReplicaReadsForAnOverwrite(t *testing.T) {
 			w, release := startWithBusyDisks(t, nodes, &reads)
 			defer release()
 			c := w.Dial(0)
-			c.Want("OK", "FLUSHALL")                                                                       // later writes carry its tombstone
+			c.Want("OK", "FLUSHALL")                                                                         // later writes carry its tombstone
 			c.Want(":1", "MSETNX", "a", "0", "b", "0", "c", "0", "d", "0", "cached:a", "0", "cached:b", "0") // the primaries lead their registers afterwards
 			for _, step := range []struct {
 				commands string
