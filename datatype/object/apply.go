@@ -94,7 +94,7 @@ func (k *KeyState) forgetsTTL(s Stamp) bool {
 // replaced returns the latest stamp that the writer of s knew at this place: that of the old value, or of a clear above it.
 func (k *KeyState) replaced(there, its, s Stamp) Stamp {
 	if k.Unread {
-		return unreadMark(s)
+		return unreadMark(s, k.writerOf(s))
 	}
 	if there == s {
 		return its // an earlier change of the same operation

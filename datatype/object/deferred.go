@@ -74,18 +74,20 @@ func (d *Deferral) Resolve(dst []byte) ([]byte, error) {
 	return merged.AppendWireRow(dst), nil
 }
 
-// unreadMark is Value.Replaced of a write whose writer has not read the key. It follows the stamps of all earlier readings, and names no node.
-func unreadMark(s Stamp) Stamp { return Stamp{HLC: s.HLC} }
+// unreadMark is Value.Replaced of a write whose writer has not read the key. It follows the stamps of all earlier readings, and is no node's
+// stamp. In place of an incarnation, it has the node whose totals the write would have continued.
+func unreadMark(s, writer Stamp) Stamp { return Stamp{HLC: s.HLC, Inc: Incarnation(writer.Node)} }
 
 // seeForWriter records the totals that an overwrite has reset, if its writer has not read them. Every replica does so when it merges the two.
+// Replicas that have merged other writes in between can record different totals.
 func (r *KeyRow) seeForWriter() {
-	s := r.Value.Stamp
-	if len(r.Totals) == 0 || s.IsZero() || r.Value.Replaced != unreadMark(s) {
+	s, mark := r.Value.Stamp, r.Value.Replaced
+	if len(r.Totals) == 0 || s.IsZero() || mark.HLC != s.HLC || mark.Node != 0 {
 		return
 	}
 	seen := slices.Clone(r.Seen)
 	for _, t := range r.Totals {
-		if t.Stamp.Before(s) {
+		if t.Stamp.Before(s) && mark != unreadMark(s, t.Name) { // as in seeTotals
 			seen = putSeen(seen, Seen{Name: t.Name, N: t.N, Sum: t.Sum, Stamp: s})
 		}
 	}

@@ -66,3 +66,16 @@ func TestUnreadOverwriteResetsCounters(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnCounterDoesNotGrowByUnreadOverwrites(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		w := newWorld(t)
+		writer := w.rs[0]
+		var add Mutation
+		add.Add(0, 5)
+		w.do(writer, &add)
+		if k := overwritten(t, &writer.k, w.stamp(writer), true); len(k.Row.Seen) > 0 {
+			t.Fatalf("the overwrite keeps %v", k.Row.Seen)
+		}
+	})
+}

@@ -31,6 +31,8 @@ type leftovers struct {
 	env   *local.Env
 	key   []byte       // the last key row that was passed
 	clear object.Stamp // of its elements
+	// unseen leaves out what resets have seen. Sound replicas can differ in that after a deferred overwrite.
+	unseen bool
 }
 
 // appendCanonical appends what is hashed of a row; nothing when nothing of it is left.
@@ -60,6 +62,9 @@ func (l *leftovers) appendCanonical(dst, key []byte, k *object.RowKey, row []byt
 	}
 	l.key, l.clear = append(l.key[:0], key...), object.MaxOf(database, r.Tombstone)
 	left := r.Left(database, forgotten)
+	if l.unseen {
+		left.Seen = nil
+	}
 	return left.AppendCanonical(dst), nil
 }
 
@@ -96,6 +101,7 @@ func changesLeftovers(en *local.Env, w object.Write) bool {
 // sumLeftovers adds the hashes of what is left of a row and of the elements that are packed into it.
 func sumLeftovers(en *local.Env, key, row []byte) (sum uint64, err error) {
 	h := newRowHashes(en)
+	h.unseen = true
 	add := func(key, row []byte) bool {
 		err = h.one(key, row, func(_ []byte, _ *object.RowKey, hash uint64) { sum += hash })
 		return err == nil
