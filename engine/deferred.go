@@ -109,6 +109,9 @@ func (d Deferrer) Cold() bool {
 	return s.points.Cold() && !s.tiering.on() && s.damage.LostList() == nil && s.damage.Quarantined.Load()+s.damage.DamagedBlocks.Load() == 0
 }
 
+// Queues reports whether the reads of commands have lately waited in the disk's queue.
+func (d Deferrer) Queues() bool { return d.Store.pacer.Disk.Duty() < 1 }
+
 // Saves reports whether a Get of a key row would read a table.
 func (d Deferrer) Saves(key []byte) bool {
 	return Warmer(d).needsTables(key) && !d.Store.points.Lacks(key)

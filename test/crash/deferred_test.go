@@ -131,7 +131,7 @@ func TestKillsWithDeferredWrites(t *testing.T) {
 	for round := range harness.Number(t, "CRASH_ROUNDS", 9, 0) {
 		n := ring.Nodes[round%len(ring.Nodes)]
 		<-time.After(3 * time.Second)
-		ring.Until("the node has deferred writes", func() bool { return metric(t, n, "rondo_deferred_writes") >= 20 })
+		ring.Until("the node has deferred writes", func() bool { return metric(t, n, "rondo_deferred_writes") >= 10 })
 		t.Logf("killing %v with %v deferred writes", n, metric(t, n, "rondo_deferred_writes"))
 		n.Kill()
 		ring.Revive()

@@ -37,6 +37,8 @@ type Deferrer struct {
 	Store *Locked
 	// Gate, unless it is nil, holds up each step of a pass until it receives or is closed.
 	Gate chan struct{}
+	// Fast says that the disk never makes commands wait.
+	Fast bool
 }
 
 // Follow does nothing.
@@ -44,6 +46,9 @@ func (*Deferrer) Follow(func(object.Slot) bool) {}
 
 // Cold returns true.
 func (*Deferrer) Cold() bool { return true }
+
+// Queues is true unless the disk is Fast.
+func (d *Deferrer) Queues() bool { return !d.Fast }
 
 // Saves returns true.
 func (*Deferrer) Saves([]byte) bool { return true }

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/keyspace"
@@ -62,6 +63,7 @@ type Counter struct {
 	idle     sync.Pool     // of *Batch
 	work     chan struct{} // capacity 1: an inventory needs the rebuilder
 	deferred chan struct{} // capacity 1: a partition has got deferred rows
+	behind   atomic.Bool   // see isBehind
 
 	mu       sync.Mutex // taken with a partition's mutex held
 	counting int        // partitions whose totals lack keys

@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	// A node may have leastLimit deferred rows, or one for every limitShare of its keys. A pass then finds several rows in each stretch of
-	// a table that one read fetches, whatever the size of the node.
+	// promptLimit is how many deferred rows a node may have while its disk keeps up. It settles them well within the patience of DBSIZE.
+	promptLimit = 1 << 13
+	// Behind a slow disk, it may have leastLimit rows, or one for every limitShare of its keys. A pass then finds several rows in each
+	// stretch of a table that one read fetches, whatever the size of the node.
 	leastLimit = 1 << 16
 	limitShare = 4
 	// warmedKeys is how many keys a pass fetches at once, and lockedKeys how many of them it settles under one lock.
@@ -31,6 +33,7 @@ const (
 type Deferrer interface {
 	Follow(inSlot func(object.Slot) bool)
 	Cold() bool
+	Queues() bool
 	Saves(key []byte) bool
 	Deferral(key []byte) (object.Deferral, error)
 	ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error
@@ -40,8 +43,22 @@ type Deferrer interface {
 	Rest(reads int, backlog float64) time.Duration
 }
 
-// DeferredLimit returns how many deferred rows the node may have.
+// isBehind reports whether commands wait for the disk, or the rows from such a time are not settled yet.
+func (k *Counter) isBehind() bool {
+	if k.o.Deferrer == nil {
+		return false
+	}
+	if queues := k.o.Deferrer.Queues(); queues || k.o.Counts.Deferred.Rows() < promptLimit/2 {
+		k.behind.Store(queues)
+	}
+	return k.behind.Load()
+}
+
+// DeferredLimit returns how many deferred rows the node may have at present.
 func (k *Counter) DeferredLimit() int64 {
+	if !k.isBehind() {
+		return promptLimit
+	}
 	var keys int64
 	for db := range uint8(object.DBCount) {
 		keys += k.o.Counts.Keys(db)
@@ -184,7 +201,12 @@ func (k *Counter) awaitRound(ctx context.Context, failed bool) {
 // round makes a pass over each partition with deferred rows. A partition that fails does not stop the others.
 func (k *Counter) round(ctx context.Context) (failed error) {
 	wanted := k.o.Counts.Deferred.Wanted()
-	yield := k.o.Deferrer.Settler(func() float64 { return max(k.backlog(), float64(len(wanted))) }) // a waiting client counts as a full backlog
+	yield := k.o.Deferrer.Settler(func() float64 {
+		if len(wanted) > 0 || !k.isBehind() { // a client waits for the counts, or need not wait
+			return 1
+		}
+		return k.backlog()
+	})
 	for i := range k.inventories {
 		if !k.o.Counts.Deferred.InSlot(k.o.View.FirstSlot(i)) {
 			continue

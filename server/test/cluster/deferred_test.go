@@ -111,14 +111,22 @@ func TestDeferredWritesChangeNoAnswer(t *testing.T) {
 	}
 }
 
+type busyDisk struct {
+	fast  bool          // no command waits in its queue
+	reads *atomic.Int64 // of key rows; may be nil
+}
+
 // startWithBusyDisks starts a cluster that defers all overwrites, and settles none of them before release is called.
-func startWithBusyDisks(t *testing.T, nodes int, reads *atomic.Int64) (w *servertest.Cluster, release func()) {
+func startWithBusyDisks(t *testing.T, nodes int, disk busyDisk) (w *servertest.Cluster, release func()) {
 	gate, stores := make(chan struct{}), make([]*memstore.Locked, nodes)
 	for i := range stores {
 		stores[i] = memstore.WithLock(memstore.New())
 	}
 	w = servertest.StartCluster(t, servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, Stores: stores, ChangeNode: func(o *cluster.Options) {
-		o.Store, o.Deferrer = keyReads{o.Store, reads}, &memstore.Deferrer{Store: stores[o.ID-1], Gate: gate}
+		o.Deferrer = &memstore.Deferrer{Store: stores[o.ID-1], Gate: gate, Fast: disk.fast}
+		if disk.reads != nil {
+			o.Store = keyReads{o.Store, disk.reads}
+		}
 	}})
 	return w, func() { close(gate) }
 }
@@ -126,7 +134,7 @@ func startWithBusyDisks(t *testing.T, nodes int, reads *atomic.Int64) (w *server
 func TestOnlyDBSizeWaitsForDeferredWrites(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			w, release := startWithBusyDisks(t, nodes, new(atomic.Int64))
+			w, release := startWithBusyDisks(t, nodes, busyDisk{})
 			c, counter := w.Dial(0), w.Dial(0)
 			for i, key := range []string{"a", "{a}b", "a"} {
 				c.Want("OK", "SET", key, fmt.Sprint(i+1))
@@ -166,7 +174,7 @@ func TestNoReplicaReadsForAnOverwrite(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			var reads atomic.Int64
-			w, release := startWithBusyDisks(t, nodes, &reads)
+			w, release := startWithBusyDisks(t, nodes, busyDisk{reads: &reads})
 			defer release()
 			c := w.Dial(0)
 			c.Want("OK", "FLUSHALL")                                                                         // later writes carry its tombstone
@@ -196,7 +204,7 @@ func TestNoReplicaReadsForAnOverwrite(t *testing.T) {
 func TestDeferredWriteExpiresAndIsFlushed(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			w, release := startWithBusyDisks(t, nodes, new(atomic.Int64))
+			w, release := startWithBusyDisks(t, nodes, busyDisk{})
 			c := w.Dial(0)
 			c.WantPipelined("OK; OK; OK; OK; OK", "SELECT 1; SET flushed 1; FLUSHDB; SELECT 0; SET short 1 EX 1")
 			c.Want("OK", "SET", "stays", "1")
@@ -209,19 +217,25 @@ func TestDeferredWriteExpiresAndIsFlushed(t *testing.T) {
 }
 
 func TestDeferredWritesAreLimited(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it needs 65,536 writes")
+	for _, c := range []struct {
+		name  string
+		disk  busyDisk
+		limit int64
+	}{{"a fast disk", busyDisk{fast: true}, 8192}, {"a slow disk", busyDisk{}, 65536}} {
+		servertest.RunVirtual(t, c.name, func(t *testing.T) {
+			if testing.Short() && !c.disk.fast {
+				t.Skip("it needs many writes")
+			}
+			w, release := startWithBusyDisks(t, 1, c.disk)
+			client := w.Dial(0)
+			for i := range c.limit + 100 {
+				client.Want("OK", "SET", fmt.Sprint(i), "v")
+			}
+			if got := w.Nodes[0].Counting(); got.Deferred != c.limit || got.DeferredLimit != c.limit {
+				t.Errorf("the counts are %+v, want %d deferred writes", got, c.limit)
+			}
+			release()
+			client.Want(fmt.Sprint(":", c.limit+100), "DBSIZE")
+		})
 	}
-	servertest.RunVirtual(t, "standalone", func(t *testing.T) {
-		w, release := startWithBusyDisks(t, 1, new(atomic.Int64))
-		c, limit := w.Dial(0), w.Nodes[0].Counting().DeferredLimit
-		for i := range limit + 100 {
-			c.Want("OK", "SET", fmt.Sprint(i), "v")
-		}
-		if got := w.Nodes[0].Counting().Deferred; got != limit {
-			t.Errorf("%d writes are deferred, want %d", got, limit)
-		}
-		release()
-		c.Want(fmt.Sprint(":", limit+100), "DBSIZE")
-	})
 }
