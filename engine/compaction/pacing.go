@@ -168,6 +168,8 @@ func shareAt(buffered float64, sublevels int) float64 {
 }
 
 // FlushDelay slows flushes, and so writes, while compactions are far behind. At L0Stop Pebble would stop them for seconds.
+// It grows steeply, so that a bulk load leaves only a few sublevels beyond L0Slow.
 func FlushDelay(sublevels int) time.Duration {
-	return time.Duration(max(sublevels-L0Slow, 0)) * 30 * time.Millisecond
+	beyond := max(sublevels-L0Slow, 0)
+	return min(time.Duration(beyond*beyond)*30*time.Millisecond, time.Second)
 }
