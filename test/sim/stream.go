@@ -249,7 +249,9 @@ func (l *streamLog) stored(sub []byte, row *object.ElementRow) {
 	e := stream.EntryOf(sub, row.Value)
 	token, _ := lastToken(e.Fields()[0])
 	l.w.totals.Checks[checkIDs]++
-	if was, ok := l.tokens[e.ID]; ok && was != token {
+	// After a power cut only the clock keeps a lost id from being used again, and it cannot once the time was set back.
+	reusable := l.w.totals.BatchesLost > 0 && l.w.plan.has(featureLazy) && row.Stamp.HLC.Era() > 0
+	if was, ok := l.tokens[e.ID]; ok && was != token && !reusable {
 		l.w.fail("I32 ids", l.key, "%v names the entries %x and %x", e.ID, was, token)
 	}
 	l.tokens[e.ID] = token
