@@ -117,7 +117,7 @@ func (n *Node) countFigures() []figure {
 	c := n.core.Counting()
 	return []figure{
 		figureOf("keys_estimated", "1 while this node's counts of keys lack deferred writes, or keys that it is still counting.", b2i(c.Estimated)),
-		figureOf("deferred_writes", "Overwrites that are stored, but whose former rows were not read yet.", c.Deferred),
+		figureOf("deferred_writes", "Overwrites that are stored, but whose old values were not read yet.", c.Deferred),
 		figureOf("deferred_writes_limit", "Number of deferred writes from which overwrites wait for the disk.", c.DeferredLimit),
 	}
 }

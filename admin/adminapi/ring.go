@@ -190,6 +190,8 @@ const DoubtClock = "clock"
 type Usage struct {
 	Keys  int64 `json:"keys"`
 	Bytes int64 `json:"disk_bytes"`
+
+	KeysEstimated bool `json:"keys_estimated,omitempty"` // as in NodeStats
 }
 
 // Label returns the word by which people and commands name a node: its name, or its id if it has no name of its own.

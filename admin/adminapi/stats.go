@@ -36,6 +36,8 @@ type NodeStats struct {
 	Damaged           bool   `json:"damaged"`             // the store has found unreadable data since the start
 	Unrepaired        bool   `json:"unrepaired"`          // some damaged rows are not replaced, and no other node can send them now
 
+	// KeysEstimated says that Keys lacks deferred writes, or keys that the node is still counting.
+	KeysEstimated bool `json:"keys_estimated,omitempty"`
 	// DiskIsLimit says that the reads of commands have waited in the disk's queue for most of about the last 30 s.
 	DiskIsLimit bool `json:"disk_is_limit,omitempty"`
 

@@ -175,7 +175,7 @@ func addStats(m *adminapi.Member, stats adminapi.Stats) {
 		m.MovesIdleSeconds, m.Tier, m.ClockAheadMs, m.TimeUnconfirmed = n.MovesIdleSeconds, n.Tier.State, n.ClockAheadMs, n.TimeUnconfirmed
 		m.BackupProblem, m.Files, m.DiskIsLimit = n.BackupProblem, n.Files, n.DiskIsLimit
 		if !n.Starting {
-			m.Usage, m.Outboxes = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes}, n.Outboxes
+			m.Usage, m.Outboxes = &adminapi.Usage{Keys: n.Keys, Bytes: n.DiskBytes, KeysEstimated: n.KeysEstimated}, n.Outboxes
 		}
 	}
 }

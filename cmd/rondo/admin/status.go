@@ -200,7 +200,10 @@ func usageTexts(u *adminapi.Usage) (keys, disk string) {
 	if u == nil {
 		return "-", "-"
 	}
-	return strconv.FormatInt(u.Keys, 10), sizeText(u.Bytes)
+	if u.KeysEstimated {
+		keys = "~"
+	}
+	return keys + strconv.FormatInt(u.Keys, 10), sizeText(u.Bytes)
 }
 
 func memberState(m *adminapi.Member) string {
@@ -365,7 +368,9 @@ func rackRow(r adminapi.Rack) string {
 		sum.BytesDone += m.BytesDone
 		if m.Usage != nil {
 			before := cmp.Or(sum.Usage, new(adminapi.Usage))
-			sum.Usage = &adminapi.Usage{Keys: before.Keys + m.Usage.Keys, Bytes: before.Bytes + m.Usage.Bytes}
+			sum.Usage = &adminapi.Usage{
+				Keys: before.Keys + m.Usage.Keys, Bytes: before.Bytes + m.Usage.Bytes, KeysEstimated: before.KeysEstimated || m.Usage.KeysEstimated,
+			}
 		}
 		if m.Version != "" {
 			versions = append(versions, versionText(m.Version, false))

@@ -119,3 +119,11 @@ func TestStatusOfASmallClusterListsEachNode(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestEstimatedKeysAreMarked(t *testing.T) {
+	for want, u := range map[string]adminapi.Usage{"7": {Keys: 7}, "~7": {Keys: 7, KeysEstimated: true}} {
+		if got, _ := usageTexts(&u); got != want {
+			t.Errorf("%+v shows as %s, want %s", u, got, want)
+		}
+	}
+}
