@@ -161,7 +161,11 @@ func TestOutcomeIsOrderOfStamps(t *testing.T) {
 		w.exchangeAll()
 		check()
 	})
-	if raced*5 > all {
+	oneIn := 5
+	if testing.Short() { // among so few runs, chance alone exceeds a fifth
+		oneIn = 2
+	}
+	if raced*oneIn > all {
 		t.Errorf("%d of %d histories had an expiry that its next writer had not seen: too few tell anything", raced, all)
 	}
 }

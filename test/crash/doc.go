@@ -17,7 +17,7 @@
 // hands. That they were on the disk as well, for power cuts, is shown inside
 // the engine's own tests, on a file system that forgets what was not synced.
 //
-//	CRASH_ROUNDS   kills at each durability (20; 2 with -short)
+//	CRASH_ROUNDS   kills at each durability (20; 2 with -short), and with deferred writes (9)
 //	CRASH_FLIPS    damaged bytes in each kind of file (20; 2 with -short)
 //	SOAK           kill for so long instead of counting rounds, "1h"
 //	SEED           of the random choices (1)
