@@ -68,16 +68,20 @@ func (d *Deferrer) ScanStored(lo, hi []byte, fn func(key, row []byte) bool) erro
 // Met returns a channel that never receives.
 func (*Deferrer) Met() <-chan []byte { return nil }
 
-// Warm waits at the Gate.
-func (d *Deferrer) Warm([][]byte, func()) (reads int) {
-	if d.Gate != nil {
-		<-d.Gate
-	}
+// Warm only yields.
+func (*Deferrer) Warm(_ [][]byte, yield func()) (reads int) {
+	yield()
 	return 0
 }
 
-// Settler returns a function that does nothing.
-func (*Deferrer) Settler(func() float64) (yield func()) { return func() {} }
+// Settler returns a function that waits at the Gate.
+func (d *Deferrer) Settler(func() float64) (yield func()) {
+	return func() {
+		if d.Gate != nil {
+			<-d.Gate
+		}
+	}
+}
 
 // Rest returns 0.
 func (*Deferrer) Rest(int, float64) time.Duration { return 0 }

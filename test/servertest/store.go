@@ -117,7 +117,8 @@ func (s meteredStore) Apply(ws []object.Write) (object.Commit, error) {
 	for i, w := range ws {
 		s.RowsWritten.Add(1)
 		s.BytesWritten.Add(int64(len(w.Key) + len(w.Row)))
-		if s.uncompacted && w.Row == nil && w.End == nil && object.KeyRowLen(w.Key) > 0 {
+		_, deferred := object.CutDeferredKey(w.Key) // a Deferrer reads such rows from the store below
+		if s.uncompacted && w.Row == nil && w.End == nil && object.KeyRowLen(w.Key) > 0 && !deferred {
 			ws[i].Row = []byte(removedRow)
 		}
 	}

@@ -25,8 +25,8 @@ const (
 	// roundPause lets rows gather between two rounds, and failedPause follows a round that has left rows.
 	roundPause  = 10 * time.Millisecond
 	failedPause = time.Second
-	// scriptRows is how many rows SettleAllLocked settles at most.
-	scriptRows = 256
+	// queuedRows is how many rows SettleAllLocked settles at most while the node is behind.
+	queuedRows = 256
 )
 
 // Deferrer is the part of a store that keeps overwrites as deferred rows. engine.Deferrer describes its methods.
@@ -72,7 +72,11 @@ func (k *Counter) backlog() float64 {
 
 // Defers reports whether overwrites of keys that are not in memory are deferred at present. It does not block.
 func (k *Counter) Defers() bool {
-	return k.o.Deferrer != nil && k.o.Deferrer.Cold() && k.o.MayDefer() && k.o.Counts.Deferred.Rows() < k.DeferredLimit()
+	if k.o.Deferrer == nil || !k.o.Deferrer.Cold() || !k.o.MayDefer() {
+		return false
+	}
+	rows := k.o.Counts.Deferred.Rows()
+	return rows < promptLimit || rows < k.DeferredLimit() // the second call takes a mutex
 }
 
 // DefersKeyLocked implements rows.Defers.
@@ -137,9 +141,10 @@ func (k *Counter) storeSettlementLocked(partition int, s *inventory.Settlement) 
 	return nil
 }
 
-// SettleAllLocked settles all deferred rows if they are few, and reports whether none is left. REQUIRES: all partitions are locked.
+// SettleAllLocked settles all deferred rows if that is quick, and reports whether none is left. A node that is not behind exceeds
+// promptLimit only by one large command, or after a restart. REQUIRES: all partitions are locked.
 func (k *Counter) SettleAllLocked() bool {
-	if k.o.Counts.Deferred.Rows() > scriptRows {
+	if rows := k.o.Counts.Deferred.Rows(); rows > leastLimit || rows > queuedRows && k.isBehind() {
 		return false
 	}
 	warm := func(keys [][]byte) { k.o.Deferrer.Warm(keys, func() {}) }

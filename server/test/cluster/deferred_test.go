@@ -239,3 +239,26 @@ func TestDeferredWritesAreLimited(t *testing.T) {
 		})
 	}
 }
+
+func TestAtomicDBSizeSettlesDeferredWrites(t *testing.T) {
+	const keys = 1000
+	for _, c := range []struct {
+		name string
+		disk busyDisk
+		want string
+	}{{"a fast disk", busyDisk{fast: true}, fmt.Sprint(":", keys)}, {"a slow disk", busyDisk{}, keyspace.ErrSettling.Error()}} {
+		for _, commands := range []string{"MULTI; SET 0 v; DBSIZE; EXEC", "EVAL return(redis.pcall('dbsize')) 0"} {
+			servertest.RunVirtual(t, c.name+", "+commands, func(t *testing.T) {
+				w, release := startWithBusyDisks(t, 1, c.disk)
+				defer release()
+				client := w.Dial(0)
+				for i := range keys {
+					client.Want("OK", "SET", fmt.Sprint(i), "v")
+				}
+				if got := client.Pipelined(commands); !strings.Contains(got, c.want) {
+					t.Errorf("the reply is %s, want %s", got, c.want)
+				}
+			})
+		}
+	}
+}
