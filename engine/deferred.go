@@ -167,7 +167,7 @@ func (s *Store) warmAll(keys [][]byte, yield func()) (reads int, absent [][]byte
 	reads = s.points.FetchAll(keys)
 	for _, key := range keys {
 		yield()
-		switch _, answer := s.points.Probe(key, true); answer {
+		switch s.points.Await(key) {
 		case lookup.Absent:
 			absent = append(absent, key)
 		case lookup.Unknown:

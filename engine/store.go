@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/logfs"
 	"github.com/rondokv/rondo/engine/lookup"
+	"github.com/rondokv/rondo/engine/pace"
 	"github.com/rondokv/rondo/engine/rowbuffer"
 	"github.com/rondokv/rondo/engine/rowcache"
 	"github.com/rondokv/rondo/engine/writebuffer"
@@ -333,7 +334,7 @@ func lookupFiles(openTables int) int { return openTables / 2 }
 // open takes its memory from the block cache and MoreIndexBytes in proportion, and leaves a quarter of the cache to scans.
 // It reads no table. New tables of data rows and heads are loaded at once,
 // while the page cache has them, and all others at their first read.
-func (p *pointReads) open(ts *layout.Tables, blocks *pebble.Cache, o Options) {
+func (p *pointReads) open(ts *layout.Tables, blocks *pebble.Cache, disk *pace.DiskCongestion, o Options) {
 	reading := ts.Options.Clone()
 	reading.EnsureDefaults()
 	ofBlocks := o.BlockCacheBytes * 3 / 4
@@ -343,6 +344,7 @@ func (p *pointReads) open(ts *layout.Tables, blocks *pebble.Cache, o Options) {
 		MaxBytes: ofBlocks + o.MoreIndexBytes, MaxFiles: lookupFiles(o.MaxOpenFiles),
 		Reserve: func(bytes int) func() { return blocks.Reserve(int(float64(bytes) * blocksShare)) },
 		Demand:  func() { poke(p.changed) },
+		Watch:   disk.Watch,
 		Eager: func(first []byte) bool {
 			_, head := object.CutHeadKey(first)
 			return head || len(first) > 0 && first[0] == object.SpaceData
@@ -444,14 +446,10 @@ func (w Warmer) Warm(key []byte) (waited bool) {
 		key, waited = w.shortString(owner, true)
 		return key != nil && w.Warm(key) || waited
 	}
-	began := time.Now()
 	row, waited := w.warmStandIns(key, true)
 	waited = row != nil && w.warmRow(row) || waited
 	if waited {
 		w.Store.stats.warmed.Add(1)
-	}
-	if waited && !w.Store.tiering.on() {
-		w.Store.pacer.Disk.Waited(time.Since(began))
 	}
 	return waited
 }

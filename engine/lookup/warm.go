@@ -28,16 +28,23 @@ func (t *Tables) Warm(key []byte, wait bool) (missing, known bool) {
 
 // Probe is Warm, and also returns what Find will answer. Without wait, a missing block counts as Found.
 func (t *Tables) Probe(key []byte, wait bool) (missing bool, _ Answer) {
-	w := warming{tables: t, wait: wait}
+	w := warming{tables: t, wait: wait, watched: t.opts.Watch != nil}
 	answer := w.run(key)
 	return w.missing, answer
 }
 
-// warming is one call of Warm or Probe.
+// Await is a Probe that waits, for background work. Options.Watch does not see its reads.
+func (t *Tables) Await(key []byte) Answer {
+	w := warming{tables: t, wait: true}
+	return w.run(key)
+}
+
+// warming is one call of Warm, Probe or Await.
 type warming struct {
 	tables  *Tables
 	reader  *blockReader
 	wait    bool
+	watched bool
 	missing bool
 	newest  version // of the key, once a block has shown it
 }
@@ -144,8 +151,17 @@ func (w *warming) fetch(f *file, h block.Handle, wait bool) (read bool) {
 		return false
 	}
 	runtime.Gosched() // the probe has begun the read. On a busy node it ends meanwhile, and no thread has to wait
-	_, err := f.disk.ReadAt(w.reader.room(h), int64(h.Offset))
-	return err == nil
+	room := w.reader.room(h)
+	readBlock := func() {
+		_, err := f.disk.ReadAt(room, int64(h.Offset))
+		read = err == nil
+	}
+	if w.watched && f.cached != nil && !f.isRemote() {
+		w.tables.opts.Watch(readBlock, func() bool { return !f.cached.ReadCached(make([]byte, len(room)), int64(h.Offset)) })
+	} else {
+		readBlock()
+	}
+	return read
 }
 
 func (t *file) prefetchBlock(h block.Handle) {

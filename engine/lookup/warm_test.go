@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -55,4 +56,23 @@ func TestFindIgnoresTheWarmOfAnOlderView(t *testing.T) {
 		change(publish, tr.db.Set(key, []byte("4"), nil))
 	}
 	change(tr.Refresh, tr.db.Excise(t.Context(), pebble.KeyRange{Start: key, End: end}))
+}
+
+func TestOnlyCommandsAreWatched(t *testing.T) {
+	tr := newTree(t, 1<<20, 100)
+	tr.fill(2)
+	var seen []bool
+	tr.opts.Watch = func(read func(), pending func() bool) {
+		seen = append(seen, pending())
+		read()
+		tr.fs.cold.Store(false)
+		seen = append(seen, pending())
+	}
+	tr.fs.cold.Store(true)
+	if answer := tr.Await(numbered(0)); answer != Found || seen != nil {
+		t.Errorf("background work: answer %v, pending %v", answer, seen)
+	}
+	if _, answer := tr.Probe(numbered(1), true); answer != Found || !slices.Equal(seen, []bool{true, false}) {
+		t.Errorf("a command: answer %v, pending before and after its read %v", answer, seen)
+	}
 }

@@ -36,10 +36,14 @@ type diskReading struct {
 	reads, slow int64
 }
 
-// Waited counts a read of a command that the page cache could not answer.
-func (c *DiskCongestion) Waited(took time.Duration) {
+// Watch runs a command's read that the page cache could not answer. pending reports whether the disk has not delivered the bytes yet.
+// It is called by another goroutine while read runs. The duration of read itself would include its waits for a processor.
+func (c *DiskCongestion) Watch(read func(), pending func() bool) {
+	slow := make(chan bool, 1)
+	check := time.AfterFunc(slowRead, func() { slow <- pending() })
+	read()
 	c.reads.Add(1)
-	if took >= slowRead {
+	if !check.Stop() && <-slow {
 		c.slow.Add(1)
 	}
 }

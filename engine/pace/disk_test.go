@@ -14,19 +14,24 @@ func TestDiskDutyFollowsWaitingReads(t *testing.T) {
 			name        string
 			lasts       time.Duration
 			fast, slow  int // reads in each sample
+			preempted   bool // the disk answers the slow reads at once, and they wait for a processor
 			least, most float64
 			limit       bool
 		}{
-			{"fast reads", time.Minute, 100, 0, 1, 1, false},
-			{"a few slow reads", time.Minute, 300, fewSlowReads + 1, 1, 1, false},
-			{"a short queue", time.Second, 50, 50, 0, 0.1, false},
-			{"a lasting queue", time.Minute, 50, 50, 0, 0.01, true},
-			{"fast reads again", diskRecovery / 2, 100, 0, 0.4, 0.6, false},
-			{"no reads", time.Second, 0, 0, 1, 1, false},
+			{"fast reads", time.Minute, 100, 0, false, 1, 1, false},
+			{"a few slow reads", time.Minute, 300, fewSlowReads + 1, false, 1, 1, false},
+			{"a busy processor", time.Minute, 50, 50, true, 1, 1, false},
+			{"a short queue", time.Second, 50, 50, false, 0, 0.1, false},
+			{"a lasting queue", time.Minute, 50, 50, false, 0, 0.01, true},
+			{"fast reads again", diskRecovery / 2, 100, 0, false, 0.4, 0.6, false},
+			{"no reads", time.Second, 0, 0, false, 1, 1, false},
 		} {
 			for range step.lasts / sampleEvery {
-				for i := range step.fast + step.slow {
-					c.Waited(slowRead + time.Duration(i-step.fast))
+				for range step.fast {
+					c.Watch(func() {}, func() bool { return true })
+				}
+				for range step.slow {
+					go c.Watch(func() { <-time.After(2 * slowRead) }, func() bool { return !step.preempted })
 				}
 				<-time.After(sampleEvery)
 				c.Duty()
