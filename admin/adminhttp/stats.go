@@ -154,11 +154,10 @@ func (api *API) sample() adminapi.NodeStats {
 			n.HintsPendingBytes += bytes
 		}
 		n.MovesIdleSeconds = int64(m.Core().Mover().Status().Idle(time.Now()).Seconds())
-		n.Unrepaired, n.ClosedPartitions = m.Core().Scrubber().Status().Damaged > 0, m.Core().ClosedPartitions()
-		n.KeysEstimated = m.Core().Counting().Estimated
-	} else if api.node.State == nil && api.node.Server() != nil {
-		n.Unrepaired, n.ClosedPartitions = api.node.Core().Scrubber().Status().Damaged > 0, api.node.Core().ClosedPartitions()
-		n.KeysEstimated = api.node.Core().Counting().Estimated
+	}
+	if core := api.servingCore(); core != nil {
+		n.Unrepaired, n.ClosedPartitions = core.Scrubber().Status().Damaged > 0, core.ClosedPartitions()
+		n.KeysEstimated = core.Counting().Estimated
 	}
 	if t := engine.TierOf(api.node.Store); t != nil {
 		n.Tier, _ = sampleTier(t.Status())
