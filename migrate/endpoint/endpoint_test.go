@@ -124,6 +124,27 @@ func TestEachConnectionReadsThePasswordFile(t *testing.T) {
 	}
 }
 
+func TestDatabasesAreFoundWithoutCounts(t *testing.T) {
+	addr := testsource.Start(t, func(args []string) (string, bool) {
+		switch args[0] {
+		case "HELLO":
+			return testsource.Unknown, false
+		case "DBSIZE":
+			return "-TRYAGAIN Rondo is counting recent writes. Try again\r\n", false
+		case "SCAN":
+			return "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n", false
+		}
+		return "+OK\r\n", false
+	})
+	e := Endpoint{Addr: addr}
+	s := newShard(e, nil, e.Client)
+	s.rondo = true
+	defer s.Client(0).Close()
+	if found, err := s.Databases(t.Context()); len(found) != RondoDatabases || err != nil {
+		t.Errorf("found %v, error %v", found, err)
+	}
+}
+
 // selfSigned returns a certificate for one host.
 func selfSigned(t *testing.T, host string, validFor time.Duration) tls.Certificate {
 	t.Helper()

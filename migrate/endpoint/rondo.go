@@ -70,11 +70,10 @@ func prepareRondo(ctx context.Context, conn *redis.Conn, db int) error {
 func (s Shard) rondoCounts(ctx context.Context) (map[int]keyCount, error) {
 	keys := map[int]keyCount{}
 	for db := range RondoDatabases {
-		var count int64
-		err := Retry(ctx, func() (err error) { // a node with a busy disk says TRYAGAIN
-			count, err = s.Client(db).DBSize(ctx).Result()
-			return err
-		})
+		count, err := s.Client(db).DBSize(ctx).Result()
+		if Code(err) == "TRYAGAIN" { // a node behind its disk may not know its counts for hours, and SCAN finds the databases too
+			break
+		}
 		if err != nil {
 			return nil, err
 		}
