@@ -39,7 +39,7 @@ func formats() []format {
 		{number: 13, change: "release 0.6: feature level 6; heads; the node's state has its own tables", tables: splitAtBorders},
 		{number: 14, change: "release 0.7: feature level 7; stamps of narrow eras; the outbox"},
 		{number: Unfinished, change: "release 0.8: feature level 8"},
-		{number: Latest, change: "feature level 9: the upgrade from release 0.8 is finished"},
+		{number: Latest, change: "feature level 9: the upgrade from release 0.8 is finished; deferred rows"},
 	}
 }
 
