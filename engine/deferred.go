@@ -112,6 +112,9 @@ func (d Deferrer) Cold() bool {
 // Queues reports whether the reads of commands have lately waited in the disk's queue.
 func (d Deferrer) Queues() bool { return d.Store.pacer.Disk.Duty() < 1 }
 
+// Full reports whether the disk has only its reserve left.
+func (d Deferrer) Full() bool { return d.Store.disk.Full() }
+
 // Saves reports whether a Get of a key row would read a table.
 func (d Deferrer) Saves(key []byte) bool {
 	return Warmer(d).needsTables(key) && !d.Store.points.Lacks(key)

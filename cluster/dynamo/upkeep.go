@@ -222,5 +222,5 @@ func (p *Partition) RegisterEmpty() bool {
 // that entry if its leader commits it before its own copy. So the number must not change between a node's copy and the end of its pause.
 func (p *Partition) Recovered() uint64 { return p.dispatch.txns.RecoveredEntries() }
 
-// ForgetCollections drops what the partition caches of collections. Call it when elements were removed outside a step.
-func (p *Partition) ForgetCollections() { p.en.Store.Reset() }
+// ForgetCollections drops what the partition caches of collections. Call it when writes outside a step have removed elements.
+func (p *Partition) ForgetCollections(ws []object.Write) { p.en.Store.Forget(ws) }

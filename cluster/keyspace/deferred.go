@@ -12,8 +12,12 @@ import (
 // ErrSettling says that the counts still lack writes that were acknowledged. Its text is the reply to the client, as that of ErrCounting.
 var ErrSettling = errors.New("TRYAGAIN Rondo is counting recent writes. Try again")
 
-// settlePatience is how long DBSIZE waits for deferred writes.
-const settlePatience = 2 * time.Second
+const (
+	// settlePatience is how long DBSIZE waits for deferred writes.
+	settlePatience = 2 * time.Second
+	// askedWithin is longer than the pause between two questions of a waiting client, also from another datacenter.
+	askedWithin = 500 * time.Millisecond
+)
 
 // Deferred describes the overwrites that a node has stored but not counted yet: see docs/design/overwrites.md. A round settles all that were
 // stored before it began. Deferred is safe for concurrent use, and its zero value has no writes.
@@ -24,6 +28,7 @@ type Deferred struct {
 	mu           sync.Mutex
 	begun, ended ticket        // of the latest round, and of the latest complete round
 	wanted       chan struct{} // capacity 1; made at its first use
+	asked        time.Time     // when a client has last found its round unfinished
 }
 
 // ticket is the number of a round.
@@ -64,7 +69,14 @@ func (d *Deferred) Round(settle func() (complete bool)) {
 	}
 }
 
-// Wanted returns the channel that receives while a client waits for a round.
+// Awaited reports whether a client waits for a round at present.
+func (d *Deferred) Awaited() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return time.Since(d.asked) < askedWithin
+}
+
+// Wanted returns the channel that receives after a client has asked for a round.
 func (d *Deferred) Wanted() chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -87,6 +99,7 @@ func (d *Deferred) counted(t ticket) (_ ticket, done bool) {
 		t = d.begun + 1
 	}
 	if t > d.ended {
+		d.asked = time.Now()
 		select {
 		case wanted <- struct{}{}:
 		default:

@@ -106,6 +106,12 @@ func (st *Store) Reset() {
 	st.opts.Elements.Clear()
 }
 
+// Forget is Reset for the keys of some writes. The element cache, which all partitions share, keeps the other keys.
+func (st *Store) Forget(ws []object.Write) {
+	st.caches = nil
+	st.opts.Elements.Forget(ws)
+}
+
 func (s *shared) cache() *caches {
 	if s.caches == nil {
 		s.caches = new(caches)

@@ -2,6 +2,7 @@ package memstore
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -39,6 +40,10 @@ type Deferrer struct {
 	Gate chan struct{}
 	// Fast says that the disk never makes commands wait.
 	Fast bool
+	// Reserve, unless it is nil, says whether the disk has only its reserve left.
+	Reserve *atomic.Bool
+	// Damaged is the name of a key whose former row cannot be read.
+	Damaged string
 }
 
 // Follow does nothing.
@@ -50,6 +55,9 @@ func (*Deferrer) Cold() bool { return true }
 // Queues is true unless the disk is Fast.
 func (d *Deferrer) Queues() bool { return !d.Fast }
 
+// Full returns the state of Reserve.
+func (d *Deferrer) Full() bool { return d.Reserve != nil && d.Reserve.Load() }
+
 // Saves returns true.
 func (*Deferrer) Saves([]byte) bool { return true }
 
@@ -57,7 +65,11 @@ func (*Deferrer) Saves([]byte) bool { return true }
 func (d *Deferrer) Deferral(key []byte) (object.Deferral, error) {
 	d.Store.mu.Lock()
 	defer d.Store.mu.Unlock()
-	return d.Store.s.Deferral(key)
+	found, err := d.Store.s.Deferral(key)
+	if k, _ := object.ParseRowKey(key); found.Row != nil && d.Damaged != "" && string(k.Ref.Name) == d.Damaged {
+		return found, object.ErrCorrupt
+	}
+	return found, err
 }
 
 // ScanStored is Store.ScanStored. fn runs without the mutex.

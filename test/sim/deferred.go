@@ -57,7 +57,7 @@ func (s *stock) settleBefore(c *inventory.Change) []object.Write {
 		s.checkSettled(count.Key, all.Writes, all.Purge != 0)
 	}
 	if all.DropsElements {
-		n.parts[s.part].ForgetCollections()
+		n.parts[s.part].ForgetCollections(all.Writes)
 	}
 	n.w.totals.effects[settledRows] += uint64(len(all.Counts))
 	return slices.Concat(all.Writes, s.prepare(&all.Change))

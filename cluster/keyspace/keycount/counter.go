@@ -64,6 +64,7 @@ type Counter struct {
 	work     chan struct{} // capacity 1: an inventory needs the rebuilder
 	deferred chan struct{} // capacity 1: a partition has got deferred rows
 	behind   atomic.Bool   // see isBehind
+	scanning atomic.Int32  // partitions whose inventories are being built
 
 	mu       sync.Mutex // taken with a partition's mutex held
 	counting int        // partitions whose totals lack keys
@@ -93,6 +94,7 @@ func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 		if opened.Partition.Counting() {
 			k.addCounting(1)
 		}
+		k.followScan(false, opened.Partition)
 		if opened.Partition.Expires() {
 			o.Finder.Lower(i, 0)
 		}
@@ -132,8 +134,9 @@ func (k *Counter) PrepareLocked(inv *inventory.Partition, c *inventory.Change) *
 
 // CommitLocked publishes a stored batch. inv is the partition's Inventory.
 func (k *Counter) CommitLocked(partition int, inv *inventory.Partition, b *inventory.Batch) {
-	was, deferred := inv.Counting(), inv.Deferred()
+	was, scanned, deferred := inv.Counting(), inv.Scanning(), inv.Deferred()
 	inv.Commit(b)
+	k.followScan(scanned, inv)
 	now := inv.Counting()
 	if now && !was { // first, so that no reader takes the low counts for complete
 		k.addCounting(1)
@@ -189,6 +192,16 @@ func (k *Counter) Release(b *Batch) {
 func (k *Counter) publish(updates []inventory.Update) {
 	for _, u := range updates {
 		k.o.Counts.Replace(u.Slot, u.DB, keyspace.Tally{Keys: u.Keys, Expires: u.Expires, Bytes: u.Bytes}, u.Digest)
+	}
+}
+
+// followScan follows a change of an inventory. was is its former result of Scanning.
+func (k *Counter) followScan(was bool, inv *inventory.Partition) {
+	switch now := inv.Scanning(); {
+	case now && !was:
+		k.scanning.Add(1)
+	case was && !now:
+		k.scanning.Add(-1)
 	}
 }
 

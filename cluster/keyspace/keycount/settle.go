@@ -1,6 +1,7 @@
 package keycount
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ type Deferrer interface {
 	Follow(inSlot func(object.Slot) bool)
 	Cold() bool
 	Queues() bool
+	Full() bool
 	Saves(key []byte) bool
 	Deferral(key []byte) (object.Deferral, error)
 	ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error
@@ -72,7 +74,7 @@ func (k *Counter) backlog() float64 {
 
 // Defers reports whether overwrites of keys that are not in memory are deferred at present. It does not block.
 func (k *Counter) Defers() bool {
-	if k.o.Deferrer == nil || !k.o.Deferrer.Cold() || !k.o.MayDefer() {
+	if k.o.Deferrer == nil || !k.o.Deferrer.Cold() || !k.o.MayDefer() || k.scanning.Load() > 0 {
 		return false
 	}
 	rows := k.o.Counts.Deferred.Rows()
@@ -135,7 +137,7 @@ func (k *Counter) storeSettlementLocked(partition int, s *inventory.Settlement) 
 		return fmt.Errorf("store settled writes: %w", err)
 	}
 	if s.DropsElements && open {
-		core.ForgetCollections()
+		core.ForgetCollections(s.Writes)
 	}
 	p.AnnounceLocked(s.Counts)
 	return nil
@@ -170,11 +172,12 @@ func (k *Counter) Settle(ctx context.Context) {
 	met.Go(func() { k.settleMet(ctx) })
 	d := &k.o.Counts.Deferred
 	for failed := false; ctx.Err() == nil; {
-		var err error
+		var err, damage error
 		d.Round(func() bool {
-			err = k.round(ctx)
+			err = k.round(ctx, &damage)
 			return err == nil
 		})
+		err = errors.Join(err, damage)
 		if err != nil && !failed && ctx.Err() == nil && !errors.Is(err, errScanning) {
 			k.o.Logger.Error("deferred writes are not counted yet", "error", err)
 		}
@@ -203,11 +206,11 @@ func (k *Counter) awaitRound(ctx context.Context, failed bool) {
 	}
 }
 
-// round makes a pass over each partition with deferred rows. A partition that fails does not stop the others.
-func (k *Counter) round(ctx context.Context) (failed error) {
-	wanted := k.o.Counts.Deferred.Wanted()
+// round makes a pass over each partition with deferred rows. A partition that fails does not stop the others. A key whose former row is
+// damaged stays deferred, and keeps the count of that row. Its error is noted in damage, and is no failure.
+func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
 	yield := k.o.Deferrer.Settler(func() float64 {
-		if len(wanted) > 0 || !k.isBehind() { // a client waits for the counts, or need not wait
+		if k.o.Counts.Deferred.Awaited() || !k.isBehind() {
 			return 1
 		}
 		return k.backlog()
@@ -216,21 +219,31 @@ func (k *Counter) round(ctx context.Context) (failed error) {
 		if !k.o.Counts.Deferred.InSlot(k.o.View.FirstSlot(i)) {
 			continue
 		}
-		if err := k.pass(ctx, i, yield); err != nil {
+		var left error
+		if err := k.pass(ctx, i, yield, &left); err != nil {
 			failed = fmt.Errorf("partition %d: %w", i, err)
 		}
+		*damage = cmp.Or(*damage, left)
 	}
 	return failed
 }
 
-var errScanning = errors.New("its index is being built")
+var (
+	errScanning = errors.New("its index is being built")
+	errFull     = errors.New("the disk is full")
+)
 
-func (k *Counter) pass(ctx context.Context, partition int, yield func()) error {
+// sparesReserve reports whether background settling must wait for disk space. It writes each row again, and so could use up the reserve
+// that deletes need.
+func (k *Counter) sparesReserve() bool {
+	return k.o.Deferrer.Full() && k.o.Counts.Deferred.Rows() > promptLimit
+}
+
+func (k *Counter) pass(ctx context.Context, partition int, yield func(), damage *error) error {
 	pass, err := k.beginPass(partition)
 	if pass == nil {
 		return err
 	}
-	var unreadable error // the pass goes on behind such a key
 	for last := false; !last && err == nil; {
 		var keys [][]byte
 		if keys, last, err = pass.Next(warmedKeys); err != nil {
@@ -240,13 +253,13 @@ func (k *Counter) pass(ctx context.Context, partition int, yield func()) error {
 		for more := true; more && err == nil; {
 			n := min(len(keys), lockedKeys)
 			more = n < len(keys)
-			err = k.settleListed(partition, keys[:n], last && !more, &unreadable)
+			err = k.settleListed(partition, keys[:n], last && !more, damage)
 			keys = keys[n:]
 			yield()
 		}
 		err = errors.Join(err, stdx.Sleep(ctx, k.o.Deferrer.Rest(reads, k.backlog())))
 	}
-	if err = errors.Join(err, unreadable); err != nil {
+	if err != nil || *damage != nil {
 		defer k.lock(partition)()
 		pass.Abandon()
 	}
@@ -261,24 +274,28 @@ func (k *Counter) beginPass(partition int) (*inventory.Pass, error) {
 		return nil, nil
 	case inv.Scanning():
 		return nil, errScanning
+	case k.sparesReserve():
+		return nil, errFull
 	default:
 		return inv.BeginPass(), nil
 	}
 }
 
-// settleListed settles some keys of a pass. It notes the error of a key that it leaves out in unreadable.
-func (k *Counter) settleListed(partition int, keys [][]byte, last bool, unreadable *error) error {
+// settleListed settles some keys of a pass. It notes the error of a damaged key in damage.
+func (k *Counter) settleListed(partition int, keys [][]byte, last bool, damage *error) error {
 	defer k.lock(partition)()
 	inv, s := k.inventories[partition], k.newSettlement()
-	for _, key := range keys {
-		if err := inv.SettleListed(&s, key); err != nil {
-			*unreadable = err
-		}
+	switch {
+	case inv.Scanning():
+		return errScanning
+	case k.sparesReserve():
+		return errFull
 	}
-	if inv.Scanning() {
-		*unreadable = errScanning
+	if err := inv.SettleListed(&s, keys...); err != nil {
+		return err
 	}
-	s.Passed = last && *unreadable == nil
+	*damage = cmp.Or(*damage, s.Damage)
+	s.Passed = last && *damage == nil
 	return k.storeSettlementLocked(partition, &s)
 }
 
@@ -289,6 +306,9 @@ func (k *Counter) settleMet(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case key := <-k.o.Deferrer.Met():
+			if k.sparesReserve() {
+				continue
+			}
 			slot, _, _ := object.ParseScanKey(key)
 			i := k.o.View.PartitionOf(slot)
 			unlock := k.lock(i)

@@ -125,6 +125,8 @@ type Settlement struct {
 	Purge object.HLC
 	// DropsElements says that the driver must drop what it caches of collections.
 	DropsElements bool
+	// Damage is the error of a key that SettleListed has left out.
+	Damage error
 
 	keys map[string]bool
 	// precedes says that the Host's tombstones include a Change that follows the settlement, and may never be stored.
@@ -145,24 +147,30 @@ func (p *Partition) SettleWritten(s *Settlement, ws []object.Write) error {
 	return nil
 }
 
-// SettleListed is Settle for a key of a pass. It also removes an entry without a row.
-func (p *Partition) SettleListed(s *Settlement, key []byte) error {
-	found, err := p.Settle(s, key)
-	if !found && err == nil {
-		s.Writes = append(s.Writes, object.Write{Key: object.AppendDeferredSub(slices.Clip(key))})
+// SettleListed is Settle for the keys of a pass. It leaves out damaged keys, and removes the entries without a row.
+func (p *Partition) SettleListed(s *Settlement, keys ...[]byte) error {
+	for _, key := range keys {
+		switch found, err := p.Settle(s, key); {
+		case errors.Is(err, object.ErrCorrupt):
+			s.Damage = err
+		case err != nil:
+			return err
+		case !found:
+			s.Writes = append(s.Writes, object.Write{Key: object.AppendDeferredSub(slices.Clip(key))})
+		}
 	}
-	return err
+	return nil
 }
 
 // SettleAll adds all deferred rows, apart from any Pass. warm is called with their key rows first. REQUIRES: they are few.
 func (p *Partition) SettleAll(s *Settlement, warm func(keys [][]byte)) error {
 	all := Pass{p: p, from: appendDeferredEntry(nil, p.o.First, nil)}
 	keys, _, err := all.Next(math.MaxInt)
-	warm(keys)
-	for i := 0; i < len(keys) && err == nil; i++ {
-		err = p.SettleListed(s, keys[i])
+	if err != nil {
+		return err
 	}
-	return err
+	warm(keys)
+	return p.SettleListed(s, keys...)
 }
 
 // Settle adds the deferred row of a key row, and reports whether it has one. An error leaves s as it was.

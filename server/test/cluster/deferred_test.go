@@ -112,8 +112,10 @@ func TestDeferredWritesChangeNoAnswer(t *testing.T) {
 }
 
 type busyDisk struct {
-	fast  bool          // no command waits in its queue
-	reads *atomic.Int64 // of key rows; may be nil
+	fast    bool          // no command waits in its queue
+	full    *atomic.Bool  // may be nil
+	damaged string        // the name of a key
+	reads   *atomic.Int64 // of key rows; may be nil
 }
 
 // startWithBusyDisks starts a cluster that defers all overwrites, and settles none of them before release is called.
@@ -123,7 +125,7 @@ func startWithBusyDisks(t *testing.T, nodes int, disk busyDisk) (w *servertest.C
 		stores[i] = memstore.WithLock(memstore.New())
 	}
 	w = servertest.StartCluster(t, servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, Stores: stores, ChangeNode: func(o *cluster.Options) {
-		o.Deferrer = &memstore.Deferrer{Store: stores[o.ID-1], Gate: gate, Fast: disk.fast}
+		o.Deferrer = &memstore.Deferrer{Store: stores[o.ID-1], Gate: gate, Fast: disk.fast, Reserve: disk.full, Damaged: disk.damaged}
 		if disk.reads != nil {
 			o.Store = keyReads{o.Store, disk.reads}
 		}
@@ -261,4 +263,40 @@ func TestAtomicDBSizeSettlesDeferredWrites(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestDamagedFormerRowStopsNoCount(t *testing.T) {
+	servertest.RunVirtual(t, "standalone", func(t *testing.T) {
+		w, release := startWithBusyDisks(t, 1, busyDisk{damaged: "{a}damaged"})
+		c := w.Dial(0)
+		c.Want(":1", "SETNX", "{a}damaged", "1")
+		for _, key := range []string{"{a}damaged", "a", "b"} {
+			c.Want("OK", "SET", key, "2")
+		}
+		c.Want(":3", "EVAL", "return redis.call('dbsize')", "0")
+		c.Want("OK", "SET", "{a}c", "2")
+		release()
+		c.Want(":4", "DBSIZE")
+	})
+}
+
+func TestSettlingSparesTheReserve(t *testing.T) {
+	servertest.RunVirtual(t, "standalone", func(t *testing.T) {
+		const keys = 9000
+		var full atomic.Bool
+		w, release := startWithBusyDisks(t, 1, busyDisk{full: &full})
+		c := w.Dial(0)
+		for i := range keys {
+			c.Want("OK", "SET", fmt.Sprint(i), "v")
+		}
+		full.Store(true)
+		release()
+		<-time.After(time.Minute)
+		if got := w.Nodes[0].Counting().Deferred; got != keys {
+			t.Errorf("%d of %d writes are still deferred", got, keys)
+		}
+		c.Want(":1", "DEL", "0")
+		full.Store(false)
+		c.Want(fmt.Sprint(":", keys-1), "DBSIZE")
+	})
 }
