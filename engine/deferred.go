@@ -109,8 +109,8 @@ func (d Deferrer) Cold() bool {
 	return s.points.Cold() && !s.tiering.on() && s.damage.LostList() == nil && s.damage.Quarantined.Load()+s.damage.DamagedBlocks.Load() == 0
 }
 
-// Queues reports whether the reads of commands have lately waited in the disk's queue.
-func (d Deferrer) Queues() bool { return d.Store.pacer.Disk.Duty() < 1 }
+// Queues reports whether the reads of commands keep waiting in the disk's queue.
+func (d Deferrer) Queues() bool { return d.Store.pacer.Disk.Saturated() }
 
 // Full reports whether the disk has only its reserve left.
 func (d Deferrer) Full() bool { return d.Store.disk.Full() }

@@ -13,6 +13,8 @@ const (
 	slowOneIn = 50
 	// fewSlowReads in a sample may be chance.
 	fewSlowReads = 2
+	// lastingQueue is how many more samples with a queue than without make a disk saturated. A fast disk has shorter queues too.
+	lastingQueue = 3
 	// diskRecovery is long, because each return to the disk's limit delays commands again.
 	diskRecovery = time.Minute
 	// queuedSpan is about how far back DiskCongestion.Queued looks.
@@ -28,6 +30,7 @@ type DiskCongestion struct {
 	last   diskReading
 	yields float64 // 1 less the duty
 	queued float64 // see Queued
+	streak int     // from 0 to lastingQueue
 }
 
 // diskReading has counts since the start.
@@ -64,6 +67,14 @@ func (c *DiskCongestion) Queued() float64 {
 	return c.queued
 }
 
+// Saturated reports whether commands wait for the disk's queue now, and have done so for more than a moment.
+func (c *DiskCongestion) Saturated() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sampleLocked()
+	return c.streak == lastingQueue
+}
+
 func (c *DiskCongestion) sampleLocked() {
 	passed := time.Since(c.last.at)
 	if passed < sampleEvery {
@@ -74,8 +85,11 @@ func (c *DiskCongestion) sampleLocked() {
 	c.last = now
 	weight := min(passed.Seconds()/queuedSpan.Seconds(), 1)
 	c.queued *= 1 - weight
+	streak := c.streak
+	c.streak = max(streak-1, 0)
 	switch {
 	case slow > fewSlowReads && slow*slowOneIn > reads:
+		c.streak = min(streak+1, lastingQueue)
 		c.yields = (1 + c.yields) / 2
 		c.queued += weight
 	case reads == 0: // no command needs the disk

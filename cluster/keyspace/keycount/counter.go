@@ -63,7 +63,7 @@ type Counter struct {
 	idle     sync.Pool     // of *Batch
 	work     chan struct{} // capacity 1: an inventory needs the rebuilder
 	deferred chan struct{} // capacity 1: a partition has got deferred rows
-	behind   atomic.Bool   // see isBehind
+	allowed  atomic.Int64  // see nextAllowance
 	scanning atomic.Int32  // partitions whose inventories are being built
 
 	mu       sync.Mutex // taken with a partition's mutex held

@@ -16,10 +16,12 @@ import (
 const (
 	// promptLimit is how many deferred rows a node may have while its disk keeps up. It settles them well within the patience of DBSIZE.
 	promptLimit = 1 << 13
-	// Behind a slow disk, it may have leastLimit rows, or one for every limitShare of its keys. A pass then finds several rows in each
+	// Behind a slow disk, it may have up to leastLimit rows, or one for every limitShare of its keys. A pass then finds several rows in each
 	// stretch of a table that one read fetches, whatever the size of the node.
 	leastLimit = 1 << 16
 	limitShare = 4
+	// allowanceGrowth is large, because each step of nextAllowance delays some commands.
+	allowanceGrowth = 16
 	// warmedKeys is how many keys a pass fetches at once, and lockedKeys how many of them it settles under one lock.
 	warmedKeys = 128
 	lockedKeys = 32
@@ -45,22 +47,22 @@ type Deferrer interface {
 	Rest(reads int, backlog float64) time.Duration
 }
 
-// isBehind reports whether commands wait for the disk, or the rows from such a time are not settled yet.
-func (k *Counter) isBehind() bool {
-	if k.o.Deferrer == nil {
-		return false
+// nextAllowance returns how many deferred rows a node may have because of its disk; 0 if the node is not behind. most limits the result.
+//
+// While overwrites are deferred, no command finds out whether the disk is still too slow. So the allowance ends when it is used up, and
+// only a new queue grants a larger one. Otherwise a busy processor would keep a node behind for good after one slow moment.
+func nextAllowance(allowed, rows, most int64, queues bool) int64 {
+	switch {
+	case queues:
+		return min(max(allowed, allowanceGrowth*max(rows, promptLimit)), most)
+	case rows >= allowed, rows < promptLimit/2:
+		return 0
 	}
-	if queues := k.o.Deferrer.Queues(); queues || k.o.Counts.Deferred.Rows() < promptLimit/2 {
-		k.behind.Store(queues)
-	}
-	return k.behind.Load()
+	return allowed
 }
 
-// DeferredLimit returns how many deferred rows the node may have at present.
-func (k *Counter) DeferredLimit() int64 {
-	if !k.isBehind() {
-		return promptLimit
-	}
+// mostDeferred returns the greatest limit of deferred rows.
+func (k *Counter) mostDeferred() int64 {
 	var keys int64
 	for db := range uint8(object.DBCount) {
 		keys += k.o.Counts.Keys(db)
@@ -68,8 +70,26 @@ func (k *Counter) DeferredLimit() int64 {
 	return max(keys/limitShare, leastLimit)
 }
 
+// DeferredLimit returns how many deferred rows the node may have at present.
+func (k *Counter) DeferredLimit() int64 {
+	if k.o.Deferrer == nil {
+		return promptLimit
+	}
+	was := k.allowed.Load()
+	allowed := nextAllowance(was, k.o.Counts.Deferred.Rows(), k.mostDeferred(), k.o.Deferrer.Queues())
+	k.allowed.CompareAndSwap(was, allowed) // a concurrent result is as good
+	return max(allowed, promptLimit)
+}
+
+// isBehind reports whether commands have waited for the disk, and the node defers more rows because of that.
+func (k *Counter) isBehind() bool { return k.DeferredLimit() > promptLimit }
+
+// backlog returns how urgent settling is: 1 unless the node is behind.
 func (k *Counter) backlog() float64 {
-	return float64(k.o.Counts.Deferred.Rows()) / float64(k.DeferredLimit())
+	if !k.isBehind() {
+		return 1
+	}
+	return float64(k.o.Counts.Deferred.Rows()) / float64(k.mostDeferred())
 }
 
 // Defers reports whether overwrites of keys that are not in memory are deferred at present. It does not block.
@@ -210,7 +230,7 @@ func (k *Counter) awaitRound(ctx context.Context, failed bool) {
 // damaged stays deferred, and keeps the count of that row. Its error is noted in damage, and is no failure.
 func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
 	yield := k.o.Deferrer.Settler(func() float64 {
-		if k.o.Counts.Deferred.Awaited() || !k.isBehind() {
+		if k.o.Counts.Deferred.Awaited() {
 			return 1
 		}
 		return k.backlog()
