@@ -36,7 +36,7 @@ func (r stored) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 // Deferrer is the keycount.Deferrer of a store whose rows all count as cold, so every overwrite is deferred.
 type Deferrer struct {
 	Store *Locked
-	// Gate, unless it is nil, holds up each step of a pass until it receives or is closed.
+	// Gate, unless it is nil, holds up each pass until it receives or is closed.
 	Gate chan struct{}
 	// Fast says that the disk never makes commands wait.
 	Fast bool
@@ -80,19 +80,15 @@ func (d *Deferrer) ScanStored(lo, hi []byte, fn func(key, row []byte) bool) erro
 // Met returns a channel that never receives.
 func (*Deferrer) Met() <-chan []byte { return nil }
 
-// Warm only yields.
-func (*Deferrer) Warm(_ [][]byte, yield func()) (reads int) {
-	yield()
-	return 0
-}
+// Warm does nothing.
+func (*Deferrer) Warm([][]byte, func()) (reads int) { return 0 }
 
-// Settler returns a function that waits at the Gate.
+// Settler waits at the Gate, and returns a function that does nothing.
 func (d *Deferrer) Settler(func() float64) (yield func()) {
-	return func() {
-		if d.Gate != nil {
-			<-d.Gate
-		}
+	if d.Gate != nil {
+		<-d.Gate
 	}
+	return func() {}
 }
 
 // Rest returns 0.

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx"
@@ -22,6 +24,8 @@ const (
 	limitShare = 4
 	// allowanceGrowth is large, because each step of nextAllowance delays some commands.
 	allowanceGrowth = 16
+	// promptPasses is how many passes run at once while the node is not behind. Each has few rows, and mostly waits.
+	promptPasses = 16
 	// warmedKeys is how many keys a pass fetches at once, and lockedKeys how many of them it settles under one lock.
 	warmedKeys = 128
 	lockedKeys = 32
@@ -229,23 +233,46 @@ func (k *Counter) awaitRound(ctx context.Context, failed bool) {
 // round makes a pass over each partition with deferred rows. A partition that fails does not stop the others. A key whose former row is
 // damaged stays deferred, and keeps the count of that row. Its error is noted in damage, and is no failure.
 func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
+	var mu sync.Mutex // guards the results
+	var passes errgroup.Group
+	passes.SetLimit(promptPasses)
+	for i := range k.inventories {
+		if !k.o.Counts.Deferred.InSlot(k.o.View.FirstSlot(i)) {
+			continue
+		}
+		passes.Go(func() error {
+			var left error
+			err := k.pass(ctx, i, &left)
+			mu.Lock()
+			defer mu.Unlock()
+			*damage = cmp.Or(*damage, left)
+			if err != nil {
+				failed = fmt.Errorf("partition %d: %w", i, err)
+			}
+			return nil
+		})
+		if k.isBehind() {
+			_ = passes.Wait() // failed has the errors
+		}
+	}
+	_ = passes.Wait() // likewise
+	return failed
+}
+
+// newYield returns the function to call between the steps of a pass. Unless the node is behind, settling is the rest of the commands' own
+// work. It then does not yield to them, or they would outrun it.
+func (k *Counter) newYield() func() {
 	yield := k.o.Deferrer.Settler(func() float64 {
 		if k.o.Counts.Deferred.Awaited() {
 			return 1
 		}
 		return k.backlog()
 	})
-	for i := range k.inventories {
-		if !k.o.Counts.Deferred.InSlot(k.o.View.FirstSlot(i)) {
-			continue
+	return func() {
+		if k.isBehind() {
+			yield()
 		}
-		var left error
-		if err := k.pass(ctx, i, yield, &left); err != nil {
-			failed = fmt.Errorf("partition %d: %w", i, err)
-		}
-		*damage = cmp.Or(*damage, left)
 	}
-	return failed
 }
 
 var (
@@ -259,7 +286,8 @@ func (k *Counter) sparesReserve() bool {
 	return k.o.Deferrer.Full() && k.o.Counts.Deferred.Rows() > promptLimit
 }
 
-func (k *Counter) pass(ctx context.Context, partition int, yield func(), damage *error) error {
+func (k *Counter) pass(ctx context.Context, partition int, damage *error) error {
+	yield := k.newYield()
 	pass, err := k.beginPass(partition)
 	if pass == nil {
 		return err
