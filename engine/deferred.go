@@ -109,7 +109,7 @@ func (d Deferrer) Cold() bool {
 	return s.points.Cold() && !s.tiering.on() && s.damage.LostList() == nil && s.damage.Quarantined.Load()+s.damage.DamagedBlocks.Load() == 0
 }
 
-// Queues reports whether the reads of commands keep waiting in the disk's queue.
+// Queues reports whether the reads of commands or of settling keep waiting in the disk's queue.
 func (d Deferrer) Queues() bool { return d.Store.pacer.Disk.Saturated() }
 
 // Full reports whether the disk has only its reserve left.

@@ -344,7 +344,7 @@ func (p *pointReads) open(ts *layout.Tables, blocks *pebble.Cache, disk *pace.Di
 		MaxBytes: ofBlocks + o.MoreIndexBytes, MaxFiles: lookupFiles(o.MaxOpenFiles),
 		Reserve: func(bytes int) func() { return blocks.Reserve(int(float64(bytes) * blocksShare)) },
 		Demand:  func() { poke(p.changed) },
-		Watch:   disk.Watch,
+		Watch:   disk.Watch, WatchAwait: disk.WatchBackground,
 		Eager: func(first []byte) bool {
 			_, head := object.CutHeadKey(first)
 			return head || len(first) > 0 && first[0] == object.SpaceData

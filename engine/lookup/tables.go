@@ -31,10 +31,13 @@ type Options struct {
 	Demand func()
 	// Eager selects tables, by their first keys, that Load takes without a demand. Those of the first Refresh still need a demand. It may be nil.
 	Eager func(first []byte) bool
-	// Watch runs each read of the local disk for which Warm or Probe waits. pending reports whether the block is still missing, and may be
-	// called concurrently until Watch returns. Watch may be nil.
-	Watch func(read func(), pending func() bool)
+	// Watch is for Warm and Probe, and WatchAwait for Await. Both may be nil.
+	Watch, WatchAwait Watcher
 }
+
+// A Watcher runs a read that waits for the local disk. pending reports whether the block is still missing, and may be called concurrently
+// until the Watcher returns.
+type Watcher func(read func(), pending func() bool)
 
 // Tables finds rows in Pebble's tables. All methods may be called concurrently.
 type Tables struct {

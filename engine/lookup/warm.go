@@ -28,14 +28,14 @@ func (t *Tables) Warm(key []byte, wait bool) (missing, known bool) {
 
 // Probe is Warm, and also returns what Find will answer. Without wait, a missing block counts as Found.
 func (t *Tables) Probe(key []byte, wait bool) (missing bool, _ Answer) {
-	w := warming{tables: t, wait: wait, watched: t.opts.Watch != nil}
+	w := warming{tables: t, wait: wait, watch: t.opts.Watch}
 	answer := w.run(key)
 	return w.missing, answer
 }
 
-// Await is a Probe that waits, for background work. Options.Watch does not see its reads.
+// Await is a Probe that waits, for background work.
 func (t *Tables) Await(key []byte) Answer {
-	w := warming{tables: t, wait: true}
+	w := warming{tables: t, wait: true, watch: t.opts.WatchAwait}
 	return w.run(key)
 }
 
@@ -44,7 +44,7 @@ type warming struct {
 	tables  *Tables
 	reader  *blockReader
 	wait    bool
-	watched bool
+	watch   Watcher // may be nil
 	missing bool
 	newest  version // of the key, once a block has shown it
 }
@@ -156,8 +156,8 @@ func (w *warming) fetch(f *file, h block.Handle, wait bool) (read bool) {
 		_, err := f.disk.ReadAt(room, int64(h.Offset))
 		read = err == nil
 	}
-	if w.watched && f.cached != nil && !f.isRemote() {
-		w.tables.opts.Watch(readBlock, func() bool { return !f.cached.ReadCached(make([]byte, len(room)), int64(h.Offset)) })
+	if w.watch != nil && f.cached != nil && !f.isRemote() {
+		w.watch(readBlock, func() bool { return !f.cached.ReadCached(make([]byte, len(room)), int64(h.Offset)) })
 	} else {
 		readBlock()
 	}

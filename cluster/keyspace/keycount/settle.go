@@ -24,7 +24,7 @@ const (
 	limitShare = 4
 	// allowanceGrowth is large, because each step of nextAllowance delays some commands.
 	allowanceGrowth = 16
-	// promptPasses is how many passes run at once while the node is not behind. Each has few rows, and mostly waits.
+	// promptPasses is how many passes run at once while the node has few deferred rows. Each pass is short then, and mostly waits.
 	promptPasses = 16
 	// warmedKeys is how many keys a pass fetches at once, and lockedKeys how many of them it settles under one lock.
 	warmedKeys = 128
@@ -85,7 +85,7 @@ func (k *Counter) DeferredLimit() int64 {
 	return max(allowed, promptLimit)
 }
 
-// isBehind reports whether commands have waited for the disk, and the node defers more rows because of that.
+// isBehind reports whether reads have waited in the disk's queue, and the node defers more rows because of that.
 func (k *Counter) isBehind() bool { return k.DeferredLimit() > promptLimit }
 
 // backlog returns how urgent settling is: 1 unless the node is behind.
@@ -251,7 +251,7 @@ func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
 			}
 			return nil
 		})
-		if k.isBehind() {
+		if k.o.Counts.Deferred.Rows() > 2*promptLimit || k.isBehind() { // several long passes would fill the queue of a slow disk
 			_ = passes.Wait() // failed has the errors
 		}
 	}
