@@ -24,7 +24,7 @@ const (
 	limitShare = 4
 	// allowanceGrowth is large, because each step of nextAllowance delays some commands.
 	allowanceGrowth = 16
-	// promptPasses is how many passes run at once while the node has few deferred rows. Each pass is short then, and mostly waits.
+	// promptPasses is how many passes run at once while the node hurries, and has few deferred rows. Each pass is short then, and mostly waits.
 	promptPasses = 16
 	// warmedKeys is how many keys a pass fetches at once, and lockedKeys how many of them it settles under one lock.
 	warmedKeys = 128
@@ -251,7 +251,7 @@ func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
 			}
 			return nil
 		})
-		if k.o.Counts.Deferred.Rows() > 2*promptLimit || k.isBehind() { // several long passes would fill the queue of a slow disk
+		if k.o.Counts.Deferred.Rows() > 2*promptLimit || !k.hurries() { // several long passes would fill the queue of a slow disk
 			_ = passes.Wait() // failed has the errors
 		}
 	}
@@ -259,8 +259,10 @@ func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
 	return failed
 }
 
-// newYield returns the function to call between the steps of a pass. Unless the node is behind, settling is the rest of the commands' own
-// work. It then does not yield to them, or they would outrun it.
+// hurries reports whether a client waits for a node that is not behind. Commands would outrun a pass that yields to them.
+func (k *Counter) hurries() bool { return k.o.Counts.Deferred.Awaited() && !k.isBehind() }
+
+// newYield returns the function to call between the steps of a pass.
 func (k *Counter) newYield() func() {
 	yield := k.o.Deferrer.Settler(func() float64 {
 		if k.o.Counts.Deferred.Awaited() {
@@ -269,7 +271,7 @@ func (k *Counter) newYield() func() {
 		return k.backlog()
 	})
 	return func() {
-		if k.isBehind() {
+		if !k.hurries() {
 			yield()
 		}
 	}
