@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -91,7 +90,7 @@ func (c scriptCall) run() resp.Value {
 	case "keys":
 		return c.onKeyspace(c.keys)
 	case "scan":
-		o, bad := parseScan(c.args)
+		o, bad := c.srv.parseScan(c.args)
 		if bad != "" {
 			return bad.Value()
 		}
@@ -157,7 +156,7 @@ func (c scriptCall) keys(all *command.Keyspace) (resp.Value, error) {
 
 func (c scriptCall) scan(all *command.Keyspace, o *scanOptions) (resp.Value, error) {
 	names, next, err := c.list(all, o)
-	return resp.Array(resp.BulkString(strconv.FormatUint(next, 10)), resp.Array(names...)), err
+	return o.reply(next, names), err
 }
 
 func (c scriptCall) size(all *command.Keyspace) (resp.Value, error) {

@@ -30,27 +30,6 @@ func (b breadth) with(other breadth) breadth {
 	return allSlots
 }
 
-// The cursor of a broader scan has its breadth in place of the last bits of the key hash, and so still fits a double.
-const (
-	broadCursor = object.SlotCount << object.HashBits
-	breadthMask = 0xff
-)
-
-func splitCursor(cursor uint64) (position uint64, b breadth) {
-	if b = breadth(cursor & breadthMask); cursor/broadCursor != 1 || b == ownSlots {
-		return cursor, ownSlots
-	}
-	return cursor % broadCursor &^ breadthMask, b
-}
-
-// cursor returns the cursor for a position. A broader scan may go on a little before the position.
-func (b breadth) cursor(position uint64) uint64 {
-	if b == ownSlots {
-		return position
-	}
-	return broadCursor | position&^breadthMask | uint64(b)
-}
-
 // coverage reports whether a scan lists a slot.
 type coverage func(v view, slot uint64) bool
 

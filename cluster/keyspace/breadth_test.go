@@ -66,7 +66,7 @@ func (f *fleet) scan(scope Scope, after int, change func(*fleet)) (r round) {
 	for _, id := range f.primaries() {
 		for cursor, first := uint64(0), true; (first || cursor != 0) && !slices.Contains(f.down, id); first = false {
 			next, err := f.all[id-1].Scan(scope, 0, cursor, 15, func(name []byte, _ object.Type) { seen[string(name)], r.returned = true, r.returned+1 })
-			if err != nil || next >= 1<<53 {
+			if err != nil || ShortCursor(next) >= 1e14 {
 				f.t.Fatalf("cursor %d: %v", next, err)
 			}
 			cursor, r.pages = next, r.pages+1
@@ -194,18 +194,23 @@ func TestScanInTurnAcrossTwoChanges(t *testing.T) {
 // Keys whose hashes differ only in the bits that a broader cursor drops must not stop the scan.
 func TestBroadScanPassesCloseKeys(t *testing.T) { synctest.Test(t, testBroadScanPassesCloseKeys) }
 
-func testBroadScanPassesCloseKeys(t *testing.T) {
+// newFleetWithCloseKeys adds two keys whose hashes are equal after cut.
+func newFleetWithCloseKeys(t *testing.T, cut func(hash uint64) uint64) *fleet {
 	f, byPosition := newFleet(t), map[uint64]string{}
 	for i := 0; ; i++ {
 		name := fmt.Sprint("close", i, "-")
-		position := object.Secret{}.KeyHash([]byte(name+"0")) &^ breadthMask
+		position := cut(object.Secret{}.KeyHash([]byte(name + "0")))
 		if other, found := byPosition[position]; found {
 			f.all.store(name, 1, true, lastSlot)
 			f.all.store(other, 1, true, lastSlot)
-			break
+			return f
 		}
 		byPosition[position] = name
 	}
+}
+
+func testBroadScanPassesCloseKeys(t *testing.T) {
+	f := newFleetWithCloseKeys(t, allSlots.cursor)
 	seen := map[string]bool{}
 	for cursor, pages := allSlots.cursor(0), 0; cursor != 0; pages++ {
 		var err error
@@ -217,4 +222,20 @@ func testBroadScanPassesCloseKeys(t *testing.T) {
 	if len(seen) != fleetKeys+2 {
 		t.Errorf("%d keys", len(seen))
 	}
+}
+
+// Keys whose hashes differ only in the bits that a short cursor drops share a page.
+func TestShortCursorPassesCloseKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleetWithCloseKeys(t, object.PageStart)
+		for cursor, listed := uint64(0), 0; ; {
+			next, err := f.all[0].Scan(All, 0, LongCursor(cursor), 1, func([]byte, object.Type) { listed++ })
+			if cursor = ShortCursor(next); err != nil || listed > fleetKeys+2 || cursor == 0 && listed < fleetKeys+2 {
+				t.Fatalf("%d keys, error %v", listed, err)
+			}
+			if cursor == 0 {
+				return
+			}
+		}
+	})
 }

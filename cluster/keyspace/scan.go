@@ -168,8 +168,8 @@ func (r *run) readRows(rows object.Scanner) error {
 // visit takes a key row, dead or alive.
 func (r *run) visit(rk object.RowKey, key, row []byte) (more bool, err error) {
 	at := cursorAt(uint64(rk.Slot)) | rk.KeyHash
-	if at != r.cursor && r.done() { // keys with the same key hash are returned together, since a cursor cannot tell them apart
-		r.cursor, r.full = at, true
+	if start := object.PageStart(at); start > r.cursor && r.done() {
+		r.cursor, r.full = start, true
 		return false, nil
 	}
 	r.cursor = at

@@ -24,8 +24,8 @@
 //	| 'd' | slot u16 | db u8 |                                            the database row of the partition that
 //	+-----+----------+-------+                                            begins at slot: its tombstone
 //
-// The key hash is the top 38 bits of SipHash-2-4 of the key under the cluster's secret. So slot<<38|key hash is a SCAN cursor that
-// any node can continue, exact in a double. An empty sub is the key row; any other begins with a type byte: 1 hash field, 2 set
+// The key hash is the top 38 bits of SipHash-2-4 of the key under the cluster's secret. So slot<<38|key hash is a position from which
+// any node can continue a SCAN. An empty sub is the key row; any other begins with a type byte: 1 hash field, 2 set
 // member, 3 zset member, 4 zset score, 5 list element, 6 stream entry, 7 stream state, 8 string page, 9 JSON member, 10 filter layer,
 // 11 filter block. type.go has the tables of the types and of these bytes. The sub 00 01 is a detached string (detached.go), and the
 // sub 00 00 a deferred overwrite (deferred.go).

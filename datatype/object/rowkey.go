@@ -76,8 +76,14 @@ const (
 // StateRegister follows SpaceState in the keys of package register. Their rows begin with RowFormat and end with a checksum, as CheckRow wants.
 const StateRegister = 't'
 
-// HashBits is the width of a key's key hash within its slot: a SCAN cursor is slot<<HashBits | key hash, below 2^53.
+// HashBits is the width of a key's key hash within its slot: a position of SCAN is slot<<HashBits | key hash.
 const HashBits = 38
+
+// CursorCutBits is how many of a position's last bits a client's cursor lacks.
+const CursorCutBits = 7
+
+// PageStart returns the last position up to a position at which a page of SCAN may begin. Keys with the same result share a page.
+func PageStart(position uint64) uint64 { return position >> CursorCutBits << CursorCutBits }
 
 // Secret is the cluster's hash secret: it keeps clients from choosing where their keys sort.
 type Secret struct{ K0, K1 uint64 }

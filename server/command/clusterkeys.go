@@ -165,8 +165,8 @@ func (c *clusterKeys) page(q keyQuery) KeyPage {
 		c.keep(name, page)
 	}
 	for n := q.count; n < len(page.Keys); n++ {
-		name.cursor = c.cursorOf(q.db, page.Keys[n])
-		if name.cursor != c.cursorOf(q.db, page.Keys[n-1]) {
+		name.cursor = object.PageStart(c.cursorOf(q.db, page.Keys[n]))
+		if name.cursor > c.cursorOf(q.db, page.Keys[n-1]) {
 			c.keep(name, KeyPage{page.Keys[n:], page.Next})
 			return KeyPage{page.Keys[:n], name.cursor}
 		}
