@@ -36,6 +36,9 @@ func (g *generator) nearScores() (low, high string) {
 	return strconv.Itoa(from), pick(g, []string{"", "("}) + strconv.Itoa(from+g.rnd.IntN(20))
 }
 
+// farOffset is often so large that Rondo finds it by rank.
+func (g *generator) farOffset() string { return strconv.Itoa(900 + g.rnd.IntN(1500)) }
+
 func (g *generator) farCount() string { return pick(g, []string{"1", "2", "5", "5", "30", "600"}) }
 
 func largeRankedReads(g *generator, key, other string) [][]string {
@@ -46,6 +49,8 @@ func largeRankedReads(g *generator, key, other string) [][]string {
 		g.farRange("ZRANGE", key), g.farRange("ZREVRANGE", key), append(g.farRange("ZRANGE", key), "WITHSCORES"),
 		{"ZRANGEBYSCORE", key, low, high}, {"ZREVRANGEBYSCORE", key, high, "-inf", "LIMIT", g.farCount(), "5"},
 		{"ZRANGEBYSCORE", key, "-inf", "+inf", "LIMIT", g.farCount(), "5"},
+		{"ZRANGEBYSCORE", key, pick(g, []string{"-inf", "(100", low}), "900", "LIMIT", g.farOffset(), pick(g, []string{"5", "5", "-1"})},
+		{"ZREVRANGEBYSCORE", key, pick(g, []string{"+inf", "(900", high}), "100", "WITHSCORES", "LIMIT", g.farOffset(), g.farCount()},
 		pick(g, [][]string{
 			{"ZRANGE", key, "0", "-1"}, {"ZRANDMEMBER", key, "3"}, {"ZSCAN", key, "0", "COUNT", "100000"}, {"ZINTERCARD", "2", key, other},
 		}),
@@ -72,6 +77,8 @@ func largeLexReads(g *generator, key, _ string) [][]string {
 	return [][]string{
 		{"ZRANGEBYLEX", key, "[" + name, "(" + name + "9"}, {"ZRANGEBYLEX", key, "(" + name, "+", "LIMIT", g.farCount(), "5"},
 		{"ZREVRANGEBYLEX", key, "+", "[" + name, "LIMIT", "0", "5"}, {"ZRANGEBYLEX", key, "-", "+", "LIMIT", "1", "5"},
+		{"ZRANGEBYLEX", key, "(" + name, "+", "LIMIT", g.farOffset(), "5"}, {"ZREVRANGEBYLEX", key, "(" + name, "-", "LIMIT", g.farOffset(), "5"},
+		{"ZLEXCOUNT", key, "(" + g.farName(), pick(g, []string{"+", "(" + name})},
 		{"ZLEXCOUNT", key, "-", "[" + name}, {"ZRANK", key, name}, g.farRange("ZRANGE", key),
 	}
 }

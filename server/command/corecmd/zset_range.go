@@ -17,6 +17,7 @@ type part struct {
 	run   object.Run // what it reads; with counts also how many members there are
 	extra int        // how many members more than it needs, once it had too few
 	tries int        // how often it had: after some it reads all
+	far   *farPage   // reads in place of run, unless it is nil
 }
 
 // near is up to how many members from an end are read to get at those behind them. The ranks of others need all members counted.
@@ -31,11 +32,17 @@ func newPart(s selection) part {
 	}
 	p := part{selection: s}
 	p.run, _, _ = p.wanted(-1)
+	if s.by != byIndex && s.offset > near {
+		p.far = &farPage{rankFinder: newRankFinder(s)}
+	}
 	return p
 }
 
 // elements returns what is read of a key.
 func (p *part) elements(key int) []object.ElementRef {
+	if p.far != nil {
+		return p.far.elements(key)
+	}
 	if p.tries > maxTries {
 		return []object.ElementRef{command.LiveRef(key)}
 	}
@@ -58,8 +65,8 @@ func (p *part) countsBack() bool { return p.by == byIndex && p.first < 0 != (p.l
 func (p *part) wanted(n int64) (run object.Run, skip int, inOrder bool) {
 	switch p.by {
 	case byScore:
-		run = object.Run{From: object.ScoreBound(p.low.score, p.low.exclusive), To: object.ScoreBound(p.high.score, !p.high.exclusive), Last: p.reverse}
-		run.Most = p.mostOfRange()
+		run = object.Run{Last: p.reverse, Most: p.mostOfRange()}
+		run.From, run.To = p.scoreBounds()
 		return run, 0, true
 	case byLex:
 		run = object.Run{From: p.lowest.sub(false), To: p.highest.sub(true), Last: p.reverse, Most: p.mostOfRange()}
@@ -98,6 +105,11 @@ func (p *part) wanted(n int64) (run object.Run, skip int, inOrder bool) {
 	return run, int(from), inOrder
 }
 
+// scoreBounds returns the subs of the index between which a range of scores lies.
+func (s *selection) scoreBounds() (from, to []byte) {
+	return object.ScoreBound(s.low.score, s.low.exclusive), object.ScoreBound(s.high.score, !s.high.exclusive)
+}
+
 // mostOfRange returns how many members of the range have to be seen; 0 for all.
 func (p *part) mostOfRange() int {
 	if p.limit < 0 || p.offset < 0 || p.offset+p.limit < 0 || p.offset+p.limit > math.MaxInt32 {
@@ -125,6 +137,13 @@ func (b *nameBound) sub(upper bool) []byte {
 func (p *part) members(k *object.KeyState) ([]zsetMember, bool) {
 	if p.none {
 		return nil, true
+	}
+	if p.far != nil {
+		chosen, verdict := p.far.members(k)
+		if verdict == ranksUseless {
+			p.far = nil
+		}
+		return chosen, verdict == ranksFound
 	}
 	run, skip, inOrder := p.wanted(int64(k.Count(object.SubZSetMember)))
 	if bytes.Compare(run.From, run.To) >= 0 {
@@ -229,20 +248,6 @@ func countScores(args [][]byte, db uint8) (command.Op, resp.Value) {
 	o.run, _, _ = p.wanted(-1)
 	o.run.Tally = true
 	return o, resp.Value{}
-}
-
-// countNames parses ZLEXCOUNT: https://redis.io/commands/zlexcount
-func countNames(args [][]byte, db uint8) (command.Op, resp.Value) {
-	s := selection{by: byLex, limit: -1}
-	if err := s.parseRange(args[2], args[3]); err != "" {
-		return nil, err.Value()
-	}
-	if s.everyName() {
-		return counting(object.TypeSortedSet)(args, db)
-	}
-	return onSelection(args[1], db, s, func(chosen []zsetMember, _ *object.KeyState, _ *object.Mutation) resp.Value {
-		return resp.Int(int64(len(chosen)))
-	}), resp.Value{}
 }
 
 // Reads implements Op.

@@ -162,7 +162,6 @@
     ZRANK K e050 => :#
     ZREVRANK K e050 => :#
     ZCOUNT K 5 50 => :#
-    ZLEXCOUNT K [e005 [e050 => :#
     ZRANGE K 0 9 => 10 items ; ZRANGE K -10 -1 => 10 items ; ZREVRANGE K 0 9 => 10 items ; ZRANGE K -5 9999999 => 5 items
     ZRANGEBYSCORE K 50 +inf LIMIT 2 5 => 5 items ; ZREVRANGEBYSCORE K 50 -inf LIMIT 0 5 => 5 items ; ZRANGEBYSCORE K -inf 1 => ["e001"]
     ZRANGEBYLEX K [e030 + LIMIT 0 5 => 5 items ; ZREVRANGEBYLEX K + - LIMIT 0 5 => 5 items
@@ -184,8 +183,19 @@
   lines: |
     ZRANGE K $half $half => ["e051"] ; ZRANGE K -$half $half => ["e051"] ; ZRANGE K $most -1 => 50 items ; ZRANGE K 3 -$most => 48 items
     ZREVRANGE K $half $half => 1 items
+    ZRANGEBYSCORE K -inf +inf LIMIT $half 1 => ["e051"]
+    ZREVRANGEBYSCORE K 100 (0 LIMIT $half 5 => 5 items
     ZREMRANGEBYRANK K $half $half => :1 ; ZADD K 51 e051 => :1
     ZRANK K e020 => :# ; ZRANK {c}1 e001 => :0 ; ZRANK {c}2 e001 => :0 ; ZRANK {c}3 e001 => :0 ; ZRANK {c}4 e001 => :0
+
+- name: names
+  histories: [grown]
+  short: grown
+  add: ZADD K 0 $name
+  lines: |
+    ZLEXCOUNT K [e005 [e050 => :# ; ZLEXCOUNT K (e099 + => :#
+    ZRANGEBYLEX K [e001 + LIMIT $half 5 => 5 items
+    ZREVRANGEBYLEX K [e100 - LIMIT $half 5 => 5 items
 
 - name: geo
   histories: [grown, trimmed]

@@ -13,14 +13,15 @@
 - commands:
     sorted set: [ZRANK, ZREVRANK, ZCOUNT]
     ranks: [ZRANK]
+    names: [ZLEXCOUNT]
     stream group: [XPENDING, XINFO GROUPS, XINFO CONSUMERS, XINFO STREAM]
   only: [restarted, rows read or bytes read]
   when: The first call on a key
   reason: The node counts all members or pending entries. It keeps the counts for 4 to 32 keys of a type in each partition.
 
-- commands: {ranks: [ZRANGE, ZREVRANGE, ZREMRANGEBYRANK]}
+- commands: {ranks: [ZRANGE, ZREVRANGE, ZREMRANGEBYRANK, ZRANGEBYSCORE, ZREVRANGEBYSCORE], names: [ZRANGEBYLEX, ZREVRANGEBYLEX]}
   only: [restarted, rows read or bytes read]
-  when: The first call with an index beyond 1,000
+  when: The first call with an index or offset beyond 1,000
   reason: The node counts all members, as for `ZRANK`. Later calls read a few hundred members.
 
 - commands: {list indexes: [LINDEX K $half, LSET K $half, LRANGE K $half]}
@@ -33,11 +34,6 @@
   only: [grown, rows read or bytes read or bytes sent]
   when: A count above 1,024
   reason: The command loads the whole key.
-
-- commands: {sorted set: ["ZLEXCOUNT K [e005"]}
-  only: [grown]
-  when: Any range except `- +`
-  reason: The command reads the members that it counts.
 
 - title: Ranges and ranks of a sorted set
   commands: {sorted set: [any]}
