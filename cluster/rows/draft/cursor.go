@@ -188,6 +188,9 @@ func (c *cursor) knownAt(key []byte, back bool) (object.Span, bool) {
 	return c.known[i], c.known[i].Has(key)
 }
 
+// longRun is from how many elements on a run is loaded only within its bounds.
+const longRun = 1000
+
 // scan reads from one bound of the run toward the other.
 func (c *cursor) scan() *object.Run {
 	r, start := c.run, c.run.From
@@ -203,11 +206,11 @@ func (c *cursor) scan() *object.Run {
 		c.runs = append(c.runs, in)
 		return nil
 	}
-	switch {
-	case r.Most == 0 && r.Last:
-		return &object.Run{From: r.From, To: known.Lo, Last: true}
-	case r.Most == 0:
-		return &object.Run{From: known.Hi, To: r.To}
+	switch long := r.Most == 0 || r.Most >= longRun; {
+	case long && r.Last:
+		return &object.Run{From: r.From, To: known.Lo, Last: true, Most: r.Most}
+	case long:
+		return &object.Run{From: known.Hi, To: r.To, Most: r.Most}
 	}
 	// The known range is loaded again, twice as far. So n pops take log n loads, and replicas compare one range.
 	whole := spanOf(r.From[0])

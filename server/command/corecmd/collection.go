@@ -30,6 +30,19 @@ func storeResult(m *object.Mutation, key int, k *object.KeyState, n int, element
 	return resp.Int(int64(n))
 }
 
+// manyRemoved is from how many elements on a removal may replace the key with the elements that stay.
+const manyRemoved = object.BulkElements
+
+// mayRewrite reports whether a removal may replace its key. That clears all earlier elements, so the operation must have seen them.
+func mayRewrite(in *object.Input) bool { return in.Alone || in.Ordered }
+
+// keepExpiry follows a storeResult of n elements into key 0.
+func keepExpiry(m *object.Mutation, k *object.KeyState, n int) {
+	if at := k.ExpireAt(); at != 0 && n > 0 {
+		m.Expire(0, at)
+	}
+}
+
 // namedElements is an operation on elements of one key that its arguments name. The key has index 0.
 type namedElements struct {
 	command.OneKey

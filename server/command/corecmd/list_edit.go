@@ -11,11 +11,12 @@ import (
 )
 
 // trim is LTRIM: https://redis.io/commands/ltrim. It removes single elements, so what others push at the same time stays. It looks at those that
-// go, which are few where a list is kept at one length, and not at those that stay.
+// go, which are few where a list is kept at one length. If many go and fewer stay, it replaces the list with the elements that stay.
 type trim struct {
 	command.OneKey
 	keep span
 	refs [3]object.ElementRef // what is read: the head, the length, and the tail
+	kept *countedRange        // is read instead, unless it is nil
 }
 
 func parseTrim(args [][]byte, db uint8) (command.Op, resp.Value) {
@@ -30,6 +31,9 @@ func parseTrim(args [][]byte, db uint8) (command.Op, resp.Value) {
 
 // Reads implements Op.
 func (o *trim) Reads() object.ReadSet {
+	if o.kept != nil {
+		return o.kept.Reads()
+	}
 	r := object.ReadSet{Keys: o.Keys[:], Elements: o.refs[:]}
 	if o.keep.from == 0 {
 		r.Elements = r.Elements[1:]
@@ -41,13 +45,16 @@ func (o *trim) Reads() object.ReadSet {
 }
 
 // Eval implements Op.
-func (o *trim) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *trim) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[0]
 	if err := command.Mismatch(k, object.TypeList); err != "" {
 		return err.Value()
 	}
 	n := k.Count(object.SubListElement)
 	from, to := o.keep.of(n)
+	if rewrites := n-(to-from) >= max(manyRemoved, to-from) && mayRewrite(in); rewrites || o.kept != nil {
+		return o.rewrite(rewrites, k, m)
+	}
 	switch {
 	case from < to:
 	case o.keep.from != 0: // all go, by the end that is read
@@ -67,6 +74,24 @@ func (o *trim) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Va
 		gone = append(gone, found...)
 	}
 	take(m, 0, k, gone)
+	return resp.OK()
+}
+
+// rewrite replaces the list with the elements that stay. If that is not wanted any more, it returns to the elements that go.
+func (o *trim) rewrite(wanted bool, k *object.KeyState, m *object.Mutation) resp.Value {
+	switch {
+	case !wanted:
+		o.kept = nil
+		m.ReadMore()
+	case o.kept == nil:
+		o.kept = newCountedRange(o.OneKey, o.keep)
+		m.ReadMore()
+	default:
+		if kept, ok := o.kept.elementsOf(k, m); ok {
+			storeResult(m, 0, k, len(kept), func(i int) (sub, value []byte) { return kept[i].Name, kept[i].Value })
+			keepExpiry(m, k, len(kept))
+		}
+	}
 	return resp.OK()
 }
 

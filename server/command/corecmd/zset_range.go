@@ -63,6 +63,14 @@ func (p *part) countsBack() bool { return p.by == byIndex && p.first < 0 != (p.l
 // wanted returns the run that the selection needs, how many of its members are left out, and whether the run is in the order of the reply. n is
 // the number of all members, -1 where it is not known yet.
 func (p *part) wanted(n int64) (run object.Run, skip int, inOrder bool) {
+	run, skip, inOrder = p.wantedWhole(n)
+	if p.most > 0 && (run.Most == 0 || run.Most > skip+p.most) {
+		run.Most = skip + p.most
+	}
+	return run, skip, inOrder
+}
+
+func (p *part) wantedWhole(n int64) (run object.Run, skip int, inOrder bool) {
 	switch p.by {
 	case byScore:
 		run = object.Run{Last: p.reverse, Most: p.mostOfRange()}
@@ -316,6 +324,7 @@ type selection struct {
 	highest       nameBound
 	offset, limit int64 // a negative limit is none; a negative offset leaves nothing
 	none          bool  // it takes nothing
+	most          int   // it ends after so many members, from either end; 0: never
 }
 
 type scoreBound struct {
@@ -465,18 +474,6 @@ func (f selecting) showing(args [][]byte, db uint8) (command.Op, resp.Value) {
 	}
 	return onSelection(args[1], db, s, func(chosen []zsetMember, _ *object.KeyState, _ *object.Mutation) resp.Value {
 		return zsetReply(chosen, scores)
-	}), resp.Value{}
-}
-
-// removing parses ZREMRANGEBYRANK and its like: https://redis.io/commands/zremrangebyrank
-func (f selecting) removing(args [][]byte, db uint8) (command.Op, resp.Value) {
-	s := selection{by: f.by, limit: -1}
-	if err := s.parseRange(args[2], args[3]); err != "" {
-		return nil, err.Value()
-	}
-	return onSelection(args[1], db, s, func(gone []zsetMember, k *object.KeyState, m *object.Mutation) resp.Value {
-		dropZSet(m, 0, k, gone)
-		return resp.Int(int64(len(gone)))
 	}), resp.Value{}
 }
 

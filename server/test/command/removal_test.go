@@ -1,0 +1,85 @@
+package command_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/test/servertest"
+)
+
+// A removal of most elements writes only the elements that stay, and keeps the expiry.
+func TestRemovalOfMostElements(t *testing.T) {
+	const size = object.BulkElements + 3000
+	cases := []struct {
+		line, reply string
+		// The first head and the last tail elements stay, or those from head up to tail in a list.
+		head, tail int
+	}{
+		{"ZREMRANGEBYSCORE Z -inf 35000", ":35001", 0, size - 35001},
+		{"LTRIM L 2000 2010", "OK", 2000, 2011},
+		{"ZREMRANGEBYSCORE Z (4 (35700", ":35695", 5, size - 35700},
+		{"ZREMRANGEBYLEX Z [e000002 (e035760", ":35758", 2, size - 35760},
+		{"ZREMRANGEBYRANK Z 1200 -3", ":34566", 1200, 2},
+		{"ZREMRANGEBYRANK Z 0 35000", ":35001", 0, size - 35001},
+		{"ZREMRANGEBYLEX Z - +", fmt.Sprint(":", size), 0, 0},
+		{"LTRIM L -5 -1", "OK", size - 5, size},
+		{"LTRIM L 0 600", "OK", 0, 601},
+		{"LTRIM L 5 2", "OK", 0, 0},
+	}
+	ways := []servertest.Runner{servertest.Plainly, inScript, inTwoSlots}
+	shapes := []int{3, 1}
+	if testing.Short() {
+		cases, ways, shapes = cases[:2], ways[:1], shapes[:1]
+	}
+	for _, nodes := range shapes {
+		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			w := servertest.NewCluster(t, nodes, nodes)
+			c, _ := dialFor(w, "{c}")
+			fillCollections(c, "all", size)
+			for _, removal := range cases {
+				for way, run := range ways {
+					args := keyed(removal.line, "")
+					key := args[1]
+					c.Want(":1", "COPY", key+"all", key)
+					c.Want(":1", "EXPIREAT", key, "9000000000")
+					c.Do("AT", "ALL", "PERSIST", "{c}none") // all replicas have stored the copy
+					w.Meter.RowsWritten.Store(0)
+					if got := servertest.Show(run(c, args)[0]); got != removal.reply {
+						t.Fatalf("%s, way %d: %s", removal.line, way, got)
+					}
+					if n := w.Meter.RowsWritten.Load(); n > size/2 {
+						t.Errorf("%s, way %d: %d rows are written", removal.line, way, n)
+					}
+					wantRest(c, args[0], removal.head, removal.tail)
+					c.Do("DEL", key)
+				}
+			}
+		})
+	}
+}
+
+// wantRest compares what a removal has left with two ranges of the original key.
+func wantRest(c *servertest.Client, command string, head, tail int) {
+	c.T.Helper()
+	var key string
+	var got resp.Value
+	var want []resp.Value
+	if command == "LTRIM" {
+		key, want = "{c}L", c.Do("LRANGE", "{c}Lall", "0", "-1").Elems[head:tail]
+		got = c.Do("AT", "ALL", "LRANGE", key, "0", "-1")
+	} else {
+		all := c.Do("ZRANGE", "{c}Zall", "0", "-1", "WITHSCORES").Elems
+		key, want = "{c}Z", append(all[:2*head], all[len(all)-2*tail:]...)
+		got = c.Do("AT", "ALL", "ZRANGE", key, "0", "-1", "WITHSCORES")
+	}
+	if fmt.Sprint(got.Elems) != fmt.Sprint(want) {
+		c.T.Errorf("%s leaves %d items, want %d: %.100s", command, len(got.Elems), len(want), servertest.Show(got))
+	}
+	expiry := ":9000000000"
+	if len(want) == 0 {
+		expiry = ":-2"
+	}
+	c.Want(expiry, "EXPIRETIME", key)
+}
