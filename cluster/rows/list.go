@@ -2,17 +2,19 @@ package rows
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// listIndex finds the elements of a list by their indexes. It walks from the nearer end, or uses ranks in the middle of a long list. It has no rows.
+// listIndex finds the elements of a list by their indexes or values. For an index it walks from the nearer end, or uses ranks in the middle
+// of a long list. It has no rows.
 type listIndex struct{}
 
 func (listIndex) serves(r *object.Run) bool {
-	return r.Skip > 0 && len(r.From) > 0 && r.From[0] == object.SubListElement
+	return (r.Skip > 0 || r.Match != nil) && len(r.From) > 0 && r.From[0] == object.SubListElement
 }
 
 func (listIndex) kinds() (elements, own byte) { return object.SubListElement, 0 }
@@ -25,6 +27,9 @@ func (listIndex) load(key Key, r *object.Run) error {
 	p, err := openPlaces(key, object.SubListElement)
 	if p == nil {
 		return err
+	}
+	if r.Match != nil {
+		return p.search(r)
 	}
 	return p.load(r, func(rank int) ([]byte, int, error) {
 		if min(rank, p.all-1-rank) <= walkedBlocks*key.opts.RankBlock {
@@ -126,21 +131,59 @@ func (p *places) load(r *object.Run, seek func(rank int) (from []byte, skip int,
 			skip--
 			return true
 		}
-		sub = bytes.Clone(sub)
 		if bytes.Equal(covered.From, covered.To) {
-			covered.From = sub
+			covered.From = bytes.Clone(sub)
 		}
-		covered.To = append(bytes.Clone(sub), 0)
-		if !holdsElement(have, sub) {
-			row := e.Clone()
-			addStored(k, sub, &row)
-		}
+		covered.To = successor(sub)
 		n--
-		return n > 0 && key.budget.admit(k, sub, e)
+		return p.take(have, sub, e) && n > 0
 	})
 	sortElements(k)
 	k.Runs = append(k.Runs, covered)
 	return err
+}
+
+// take copies an element into the view, unless it is among some sorted elements. It reports whether the load may go on.
+func (p *places) take(have []object.ElementState, sub []byte, e *object.ElementRow) bool {
+	if !holdsElement(have, sub) {
+		row := e.Clone()
+		addStored(p.key.state, bytes.Clone(sub), &row)
+	}
+	return p.key.budget.admit(p.key.state, sub, e)
+}
+
+// search reads the matches of a run, and the neighbours of the last match. It notes the result in k.Runs.
+func (p *places) search(r *object.Run) error {
+	k, all := p.key.state, p.key.betweenEdges(p.kind)
+	result, have := r.BeginSearch(), k.Elements
+	err := p.each(all.From, all.To, r.Last, func(sub []byte, e *object.ElementRow) bool {
+		matches, more := result.Pass(sub, e.Value)
+		return (!matches || p.take(have, sub, e)) && more
+	})
+	sortElements(k)
+	if found := result.Match.Found; err == nil && len(found) > 0 {
+		result.From, result.To, err = p.neighbours(found[len(found)-1].Sub, all)
+	}
+	k.Runs = append(k.Runs, result)
+	return err
+}
+
+// neighbours reads the element on each side of a sub, within a range that has all live elements. It returns the range that they cover.
+func (p *places) neighbours(at []byte, all elementcache.Range) (from, to []byte, err error) {
+	have := p.key.state.Elements
+	from, to = []byte{p.kind}, []byte{p.kind + 1}
+	before := p.each(all.From, at, true, func(sub []byte, e *object.ElementRow) bool {
+		from = bytes.Clone(sub)
+		p.take(have, sub, e)
+		return false
+	})
+	behind := p.each(successor(at), all.To, false, func(sub []byte, e *object.ElementRow) bool {
+		to = successor(sub)
+		p.take(have, sub, e)
+		return false
+	})
+	sortElements(p.key.state)
+	return from, to, cmp.Or(before, behind)
 }
 
 // updatePlaces keeps what is remembered of the places of a kind in step with the elements.

@@ -20,9 +20,10 @@ type Run struct {
 	Most     int // 0 for all
 	Last     bool
 
-	Skip  int  // leave out so many that live first
-	Tally bool // only how many live is wanted: see KeyState.Tally
-	Live  int  // in KeyState.Runs: how many do; with Skip, how many of those that are left out the view has
+	Skip  int    // leave out so many that live first
+	Tally bool   // only how many live is wanted: see KeyState.Tally
+	Match *Match // only the elements with a value are wanted: see KeyState.Search; nil for all
+	Live  int    // in KeyState.Runs: how many do; with Skip, how many of those that are left out the view has
 
 	// Before Low, and from High on, nothing lives as far as the node knows that coordinates the operation: a queue has its tombstones there.
 	// Of these parts only what lives is read and compared. nil is the bound of the run itself.

@@ -150,7 +150,7 @@ func (f *footprint) add(e object.ElementRef) object.ElementRef {
 // runLike returns a run that differs from r only in how many elements it takes; nil if there is none.
 func (t *touched) runLike(r *object.Run) *object.Run {
 	for _, o := range t.runs {
-		if o.Most > 0 && r.Most > 0 && o.Last == r.Last && o.Skip == r.Skip && bytes.Equal(o.From, r.From) && bytes.Equal(o.To, r.To) {
+		if o.Match == nil && r.Match == nil && o.Most > 0 && r.Most > 0 && o.Last == r.Last && o.Skip == r.Skip && bytes.Equal(o.From, r.From) && bytes.Equal(o.To, r.To) {
 			return o
 		}
 	}

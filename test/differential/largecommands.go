@@ -93,6 +93,7 @@ func largeListReads(g *generator, key, _ string) [][]string {
 	return [][]string{
 		{"LLEN", key}, {"LINDEX", key, index}, {"LINDEX", key, index}, g.farRange("LRANGE", key), g.farRange("LRANGE", key),
 		{"LPOS", key, g.farName(), "RANK", pick(g, []string{"1", "-1"}), "MAXLEN", "700"},
+		{"LPOS", key, g.farName(), "RANK", pick(g, []string{"1", "-1", "2", "-2"}), "COUNT", pick(g, []string{"0", "1", "2"})},
 		pick(g, [][]string{{"LRANGE", key, "0", "-1"}, {"LPOS", key, g.farName(), "COUNT", "0"}, {"SORT_RO", key, "ALPHA", "LIMIT", "3", "3"}}),
 	}
 }
@@ -103,7 +104,8 @@ func largeListWrites(g *generator, key, other string) [][]string {
 		{"LPUSH", key, g.farName()}, {"LPOP", key}, {"RPOP", key}, {"LPOP", key, g.farCount()}, {"RPOP", key, g.farCount()},
 		{"LSET", key, strconv.Itoa(g.farPlace()), g.farName()}, {"LMOVE", key, pick(g, []string{key, other}), side(), side()},
 		{"LMPOP", "2", key, other, side(), "COUNT", g.farCount()}, {"LTRIM", key, strconv.Itoa(g.rnd.IntN(4)), strconv.Itoa(-g.some(4))},
-		pick(g, [][]string{g.farRange("LTRIM", key), {"LREM", key, "-1", g.farName()}, {"LINSERT", key, "BEFORE", g.farName(), g.farName()}}),
+		{"LREM", key, pick(g, []string{"-1", "0", "1", "2"}), g.farName()}, {"LINSERT", key, pick(g, []string{"BEFORE", "AFTER"}), g.farName(), g.farName()},
+		pick(g, [][]string{g.farRange("LTRIM", key), {"RPUSH", key, g.farName()}, {"LPUSHX", key, g.farName()}}),
 	}
 }
 

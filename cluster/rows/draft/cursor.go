@@ -30,7 +30,7 @@ func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok boo
 		return nil, complete
 	case bytes.Compare(r.From, r.To) >= 0:
 		return nil, true
-	case r.Skip > 0 && d.uncounted() && !complete:
+	case (r.Skip > 0 || r.Match != nil) && d.uncounted() && !complete:
 		return nil, false
 	}
 	d.grow(0)
@@ -38,6 +38,8 @@ func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok boo
 	switch {
 	case e.Run.Tally:
 		load = c.tally()
+	case e.Run.Match != nil:
+		load = c.search()
 	case e.Run.Skip > 0:
 		load = c.seekRank()
 	default:
@@ -140,6 +142,9 @@ func (d *Key) addRun(r *object.Run) {
 		}
 		d.tallies[[2]string{string(r.From), string(r.To)}] = r.Live
 		return
+	}
+	if r.Match != nil {
+		d.addSearch(r)
 	}
 	if bytes.Compare(r.From, r.To) >= 0 {
 		return

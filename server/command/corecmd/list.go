@@ -158,7 +158,6 @@ type onList struct {
 	command.OneKey
 	command.Tally
 	elements [1]object.ElementRef
-	counts   bool // the reply also depends on the length of the list
 	reach    reach
 	eval     evalList
 }
@@ -172,11 +171,7 @@ func newOnList(name []byte, db uint8, r reach, eval evalList) *onList {
 
 // Reads implements Op.
 func (o *onList) Reads() object.ReadSet {
-	r := object.ReadSet{Keys: o.Keys[:], Elements: o.elements[:]}
-	if o.counts {
-		r.Elements = append(r.Elements, object.ElementRef{Count: true})
-	}
-	return r
+	return object.ReadSet{Keys: o.Keys[:], Elements: o.elements[:]}
 }
 
 // Eval implements Op.
@@ -186,10 +181,6 @@ func (o *onList) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	if err := command.Mismatch(k, object.TypeList); err != "" {
 		return err.Value()
 	}
-	return o.evalReach(in, k, m)
-}
-
-func (o *onList) evalReach(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 	found, ok := o.reach.of(k, &o.elements[0], m)
 	if !ok {
 		return resp.Value{}
@@ -286,39 +277,4 @@ func parseListSet(args [][]byte, db uint8) (command.Op, resp.Value) {
 		m.SetElement(0, found[place].Name, value)
 		return resp.OK()
 	}), resp.Value{}
-}
-
-// LREM, LINSERT and LPOS search a list from one end, and stop at a match. They read the first elements, and more only if these do not decide
-// the result. On a ring each further read costs a round trip, so the prefix grows fast.
-const firstPrefix, prefixGrowth = 256, 32
-
-// evalPrefix evaluates an operation over a prefix of a list. Unless the prefix is complete it may return false, without having changed m: it
-// is then called again with a longer prefix.
-type evalPrefix func(in *object.Input, k *object.KeyState, p prefix, m *object.Mutation) (resp.Value, bool)
-
-// prefix is the first elements from one end of a list.
-type prefix struct {
-	found    []command.Element
-	complete bool // the operation may look at no other element
-}
-
-// newOnPrefix returns an operation that looks at the elements within limit at most. An endless search, which no match can stop, reads all of
-// them at once.
-func newOnPrefix(name []byte, db uint8, limit reach, endless bool, eval evalPrefix) *onList {
-	first := limit
-	if !endless {
-		first.n = min(limit.n, firstPrefix)
-	}
-	o := newOnList(name, db, first, nil)
-	o.eval = func(in *object.Input, k *object.KeyState, found []command.Element, m *object.Mutation) resp.Value {
-		complete := int64(len(found)) < o.reach.n || o.reach.n == limit.n
-		if reply, done := eval(in, k, prefix{found, complete}, m); done {
-			return reply
-		}
-		if o.reach.n = min(o.reach.n*prefixGrowth, limit.n); o.reach.n > maxRun {
-			o.reach.n = limit.n
-		}
-		return o.evalReach(in, k, m)
-	}
-	return o
 }

@@ -27,6 +27,8 @@ var mixedLines = []string{
 	"ZRANGEBYSCORE Z # +inf LIMIT 12# #", "ZREVRANGEBYSCORE Z ? # LIMIT 12# #", "ZLEXCOUNT Z [@ [@", "ZRANGEBYLEX Z [@ + LIMIT 11# #",
 	"LPUSH L a? b? c?", "RPUSH L a? b?", "LPOP L #", "RPOP L #", "LPOP L", "LMOVE L L LEFT RIGHT", "LINDEX L ?", "LINDEX L -?", "LSET L ? s?", "LLEN L",
 	"LRANGE L 12# 12#", "LRANGE L -12# -12#", "LRANGE L 0 #", "LRANGE L -# -1", "LRANGE L 24# 2999", "LTRIM L 1 -3", "LINSERT L AFTER # i?", "LREM L 1 #",
+	"LREM L 1 ?", "LREM L -1 9#", "LREM L 0 9#", "LINSERT L BEFORE 9# 9#", "LINSERT L AFTER 9# 9#", "LSET L ? 9#", "RPUSH L 9#", "LPOS L 9#",
+	"LPOS L 9# RANK -1 COUNT 2", "LPOS L 9# COUNT 0 MAXLEN 9#", "LPOS L ? RANK -1",
 	"HSET H @ v?", "HDEL H @", "HGET H @", "HLEN H", "SADD S n#", "SREM S n# @", "SCARD S", "EXISTS Z L", "APPEND T #", "GET T",
 }
 
