@@ -136,13 +136,13 @@ func (h *healer) healState(span object.Span) (done bool, err error) {
 	return true, commit.Wait()
 }
 
-// slotLost reports whether rows of a slot are being fetched: it may have keys that are not counted yet.
-func (h *healer) slotLost(slot object.Slot) bool {
+// slotsLost reports whether rows of the slots from first up to end are being fetched: they may have keys that are not counted yet.
+func (h *healer) slotsLost(first, end object.Slot) bool {
 	lost := h.store.Lost()
 	if len(lost) == 0 { // as nearly always
 		return false
 	}
-	in := object.Span{Lo: object.AppendSlotKey(nil, uint16(slot)), Hi: object.AppendSlotKey(nil, uint16(slot)+1)}
+	in := object.Span{Lo: object.AppendSlotKey(nil, uint16(first)), Hi: object.AppendSlotKey(nil, uint16(end))}
 	return slices.ContainsFunc(lost, func(s object.Span) bool { _, some := s.Clip(in); return some })
 }
 

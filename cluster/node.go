@@ -148,7 +148,7 @@ func NewNode(o Options) (*Node, error) {
 	n.openMaintenance(&o)
 	n.openInbox(&o)
 	n.keys = keyspace.New(keyspace.Options{
-		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
+		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotsLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: n.partitions, Busy: n.busy.AnyWithin,
 		Sick: n.view.AnnouncesSickness, CutOff: o.CutOff, ReadRange: o.ReadRange,
 	})

@@ -29,7 +29,6 @@ type census struct {
 
 	size      int64 // of the decided ballots
 	ballots   []*ballot
-	byNames   map[vote]replicaSet
 	positions map[object.NodeID]uint64
 	failures  map[object.NodeID]error
 }
@@ -41,29 +40,32 @@ type ballot struct {
 	answered replicaSet // in this round
 	most     int64      // the highest count
 	decided  bool
-}
 
-type vote struct {
-	ballot *ballot
-	state
+	// Replicas mostly agree, so the first state needs no map.
+	firstState state
+	byFirst    replicaSet
+	byOther    map[state]replicaSet
 }
 
 func newCensus(r Reader, v view, db uint8) *census {
 	return &census{
 		reader: r, electorate: newElectorate(r, v), db: db, poll: r.keys.o.Asks.Poll(),
-		byNames: map[vote]replicaSet{}, positions: map[object.NodeID]uint64{}, failures: map[object.NodeID]error{},
+		positions: map[object.NodeID]uint64{}, failures: map[object.NodeID]error{},
 	}
 }
 
 // run returns the number of keys on which replicas agree, and the slots that are not included. ranges must be in ascending order.
 func (c *census) run(ranges []slotRange) (size int64, disputed []slotRange, err error) {
 	defer c.poll.Close()
-	for _, s := range ranges {
+	all := make([]ballot, len(ranges))
+	c.ballots = make([]*ballot, len(ranges))
+	for i, s := range ranges {
 		v, err := c.electorate.of(s.first)
 		if err != nil {
 			return 0, nil, err
 		}
-		c.ballots = append(c.ballots, &ballot{slotRange: s, voters: v})
+		all[i] = ballot{slotRange: s, voters: v}
+		c.ballots[i] = &all[i]
 	}
 	err = c.round()
 	if err == nil && len(c.ballots) > 0 {
@@ -229,18 +231,29 @@ func (c *census) take(node object.NodeID, ballots []*ballot, r report, err error
 		c.positions[node] = r.position
 		for _, s := range r.states {
 			if b := ballots[s.index]; !b.decided {
-				c.cast(vote{b, s.state}, b.voters.bit(node))
+				c.cast(b, s.state, b.voters.bit(node))
 			}
 		}
 	}
 }
 
 // cast counts the vote of one replica.
-func (c *census) cast(v vote, by replicaSet) {
-	b := v.ballot
-	b.answered, b.most = b.answered|by, max(b.most, v.keys)
-	c.byNames[v] |= by
-	if b.voters.enough(c.byNames[v]) {
-		b.decided, c.size = true, c.size+v.keys
+func (c *census) cast(b *ballot, s state, by replicaSet) {
+	b.answered, b.most = b.answered|by, max(b.most, s.keys)
+	if b.voters.enough(b.add(s, by)) {
+		b.decided, c.size = true, c.size+s.keys
 	}
+}
+
+// add records that a replica has had a state, and returns all replicas that have had it.
+func (b *ballot) add(s state, by replicaSet) replicaSet {
+	if b.byFirst == 0 || b.firstState == s {
+		b.firstState, b.byFirst = s, b.byFirst|by
+		return b.byFirst
+	}
+	if b.byOther == nil {
+		b.byOther = map[state]replicaSet{}
+	}
+	b.byOther[s] |= by
+	return b.byOther[s]
 }

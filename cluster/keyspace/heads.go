@@ -22,7 +22,7 @@ func (s *scan) exactState(slot uint64) (st state, exact bool) {
 	counts := s.o.Counts
 	exact = counts.Complete() && !counts.Deferred.InSlot(object.Slot(slot))
 	st = counts.stateOf(s.db, slotRange{slot, slot + 1})
-	return st, exact && counts.Complete() && !s.o.Lost(object.Slot(slot)) // a recount may begin or end meanwhile
+	return st, exact && counts.Complete() && !s.lost(slotRange{slot, slot + 1}) // a recount may begin or end meanwhile
 }
 
 // readHeads lists slots from their heads, up to the first slot that needs its rows.

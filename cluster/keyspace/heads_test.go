@@ -35,7 +35,9 @@ func TestHeadsReplaceRows(t *testing.T) {
 		"unreadable": func(*node, string) {},
 		"missing":    func(n *node, key string) { delete(n.rows, object.HeadPrefix+key) },
 		"damaged":    func(n *node, key string) { n.rows[object.HeadPrefix+key][5]++ },
-		"lost rows":  func(n *node, _ string) { n.o.Lost = func(s object.Slot) bool { return s == slot } },
+		"lost rows": func(n *node, _ string) {
+			n.o.Lost = func(first, end object.Slot) bool { return first <= slot && slot < end }
+		},
 		"of a key that was created after the count": func(n *node, key string) {
 			n.rows[object.HeadPrefix+other] = n.rows[key]
 			delete(n.rows, object.HeadPrefix+key)

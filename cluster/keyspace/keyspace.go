@@ -44,8 +44,9 @@ type Options struct {
 	Counts    *Counts
 	Now       func() object.HLC
 	Partition func(object.Slot) Partition
-	// Lost reports whether damaged rows of a slot are being fetched. Such a slot may have keys that are not counted.
-	Lost func(object.Slot) bool
+	// Lost reports whether damaged rows of the slots from first up to end, which is excluded, are being fetched. Such a slot may have keys
+	// that are not counted.
+	Lost func(first, end object.Slot) bool
 	// ReadRange calls read with Rows, prepared for many short scans within [lo, hi). It may be nil.
 	ReadRange func(lo, hi []byte, read func(object.Scanner) error) error
 
@@ -69,6 +70,7 @@ type Keyspace struct {
 	scans scanLog
 
 	complement atomic.Pointer[complement] // by the ring of the latest INFO
+	voters     atomic.Pointer[voterTable] // of the latest command
 }
 
 // New returns the keyspace of a node, and registers its answers to other nodes.

@@ -80,7 +80,7 @@ func newNodes(t testing.TB, count int) nodes {
 		n.Keyspace = New(Options{
 			ID: id, Rows: rowsOf{n}, Counts: &n.counts, Asks: asks, Ring: func() *ring.Ring { return r },
 			Now: func() object.HLC { return object.HLCOf(1000) }, Partition: func(object.Slot) Partition { return n },
-			Lost: func(object.Slot) bool { return false }, Alive: func(object.NodeID) bool { return true },
+			Lost: func(_, _ object.Slot) bool { return false }, Alive: func(object.NodeID) bool { return true },
 		})
 		all[i] = n
 	}

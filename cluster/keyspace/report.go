@@ -62,6 +62,7 @@ func (k *Keyspace) report(q inquiry) (r report) {
 		firsts[i] = s.first
 	}
 	unsure, followed := q.guard.awaitTransactions(k.o.Registers, firsts), map[object.Slot]int{}
+	r.states = make([]rangeState, 0, len(q.ranges))
 	for i, s := range q.ranges {
 		now := counts.stateOf(q.db, s)
 		if unsure[s.first] || q.guard.fenced(k.o.Ring(), s.first) || k.lost(s) {
@@ -85,14 +86,7 @@ func (k *Keyspace) report(q inquiry) (r report) {
 	return r
 }
 
-func (k *Keyspace) lost(s slotRange) bool {
-	for slot := s.first; slot < s.end; slot++ {
-		if k.o.Lost(object.Slot(slot)) {
-			return true
-		}
-	}
-	return false
-}
+func (k *Keyspace) lost(s slotRange) bool { return k.o.Lost(object.Slot(s.first), object.Slot(s.end)) }
 
 // answerCensus is the handler of ask.Census.
 func (k *Keyspace) answerCensus(_ object.NodeID, body []byte) ([]byte, error) {

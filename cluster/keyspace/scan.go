@@ -44,10 +44,39 @@ func (k *Keyspace) newScan(db uint8, count int, fn func(name []byte, t object.Ty
 
 func (s *scan) done() bool { return s.left <= 0 || s.effort <= 0 }
 
-// skips reports whether a slot needs no read.
-func (s *scan) skips(slot uint64) bool {
-	counts := s.o.Counts
-	return counts.Complete() && !counts.Deferred.InSlot(object.Slot(slot)) && s.counted(slot) == 0 && !s.o.Lost(object.Slot(slot)) || s.gaps.has(slot)
+// nextToRead returns the first of some slots that needs a read; their end if there is none.
+func (s *scan) nextToRead(in slotRange) uint64 {
+	for in.first < in.end {
+		inGap, edge := s.gaps.at(in.first)
+		if !inGap {
+			if next := s.nextWithKeys(slotRange{in.first, min(edge, in.end)}); next < edge {
+				return next
+			}
+		}
+		in.first = edge
+	}
+	return in.end
+}
+
+// nextWithKeys returns the first of some slots that may have keys; their end if there is none.
+func (s *scan) nextWithKeys(in slotRange) uint64 {
+	counts, slot := s.o.Counts, in.first
+	if !counts.Complete() {
+		return slot
+	}
+	for table := counts.table(s.db); slot < in.end && !counts.Deferred.InSlot(object.Slot(slot)) && table[slot].keys.Load() == 0; {
+		slot++
+	}
+	switch {
+	case !counts.Complete(): // a recount has begun meanwhile
+		return in.first
+	case slot == in.first || !s.lost(slotRange{in.first, slot}):
+		return slot
+	}
+	for in.first < slot && !s.lost(slotRange{in.first, in.first + 1}) {
+		in.first++
+	}
+	return in.first
 }
 
 func (s *scan) counted(slot uint64) int { return int(s.o.Counts.table(s.db)[slot].keys.Load()) }
@@ -58,8 +87,8 @@ func (s *scan) local(cursor, end uint64) (next uint64, err error) {
 		if s.done() {
 			return cursorAt(slot) | keyHash, nil
 		}
-		if s.skips(slot) {
-			slot++
+		if needed := s.nextToRead(slotRange{slot, end}); needed > slot {
+			slot = needed
 			continue
 		}
 		runEnd := s.runEnd(slot, end)
@@ -79,10 +108,12 @@ const maxRunSlots = 32
 func (s *scan) runEnd(first, end uint64) uint64 {
 	end = min(end, first+maxRunSlots, view{Ring: s.o.Ring()}.partitionEnd(first))
 	last, keys := first, s.counted(first)
-	for slot := first + 1; slot < end && keys < s.left; slot++ {
-		if !s.skips(slot) {
-			last, keys = slot, keys+s.counted(slot)
+	for keys < s.left {
+		slot := s.nextToRead(slotRange{last + 1, end})
+		if slot == end {
+			break
 		}
+		last, keys = slot, keys+s.counted(slot)
 	}
 	return last + 1
 }
@@ -133,11 +164,8 @@ func (r *run) leaveSlot() {
 	if r.full {
 		return
 	}
-	slot := r.slot() + 1
-	for slot < r.end && r.skips(slot) {
-		slot++
-	}
-	r.cursor, r.full = slot<<object.HashBits, r.done()
+	r.cursor = r.nextToRead(slotRange{r.slot() + 1, r.end}) << object.HashBits
+	r.full = r.done()
 }
 
 // bounds returns the engine keys from a cursor to the end of the database in a slot, behind a prefix. They are valid until the next call.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -18,14 +19,27 @@ type electorate struct {
 	level quorum.Choice
 	guard guard // of all questions
 
-	known map[ring.Partition]*voters
+	known *voterTable
+}
+
+// voterTable has the voters of the partitions in one view at one level, as far as they were needed. Commands share it.
+type voterTable struct {
+	view        view
+	level       quorum.Choice
+	byPartition []atomic.Pointer[voters]
 }
 
 func newElectorate(r Reader, v view) *electorate {
-	e := &electorate{view: v, self: r.keys.o.ID, level: r.level, guard: guard{epoch: v.Epoch()}, known: map[ring.Partition]*voters{}}
+	e := &electorate{view: v, self: r.keys.o.ID, level: r.level, guard: guard{epoch: v.Epoch()}}
 	if r.level.Level.ReadsMajority(v.Replicas(), v) {
 		e.guard.began = r.keys.o.Now()
 	}
+	t := r.keys.voters.Load()
+	if t == nil || t.level != r.level || t.view.Ring != v.Ring || !slices.Equal(t.view.alive, v.alive) || !slices.Equal(t.view.sick, v.sick) {
+		t = &voterTable{view: v, level: r.level, byPartition: make([]atomic.Pointer[voters], v.Partitions())}
+		r.keys.voters.Store(t)
+	}
+	e.known = t
 	return e
 }
 
@@ -43,7 +57,7 @@ func (v view) owns(node object.NodeID, slot uint64) bool {
 // of returns the voters of a slot, or a *quorum.LevelError.
 func (e *electorate) of(slot uint64) (*voters, error) {
 	p := e.PartitionOf(ring.Slot(slot))
-	if v := e.known[p]; v != nil {
+	if v := e.known.byPartition[p].Load(); v != nil {
 		return v, nil
 	}
 	v := &voters{ids: e.PreferenceList(p)}
@@ -63,7 +77,13 @@ func (e *electorate) of(slot uint64) (*voters, error) {
 			v.sick |= 1 << i
 		}
 	}
-	v.self, e.known[p] = v.bit(e.self), v
+	v.self = v.bit(e.self)
+	for s := range replicaSet(min(1<<len(v.ids), knownSets)) {
+		if v.wins(s) {
+			v.winners |= 1 << s
+		}
+	}
+	e.known.byPartition[p].Store(v)
 	return v, nil
 }
 
@@ -74,12 +94,16 @@ func (s replicaSet) has(i int) bool { return s&(1<<i) != 0 }
 
 func (s replicaSet) first() replicaSet { return s & -s }
 
-// voters are the replicas of one partition.
+// knownSets is for how many of the least sets of replicas voters remember whether they meet the level.
+const knownSets = 64
+
+// voters are the replicas of one partition. They are immutable.
 type voters struct {
 	ids        []ring.NodeID // the preference list
 	self, sick replicaSet
 	reachable  replicaSet   // and counted by the level
 	empty      quorum.Tally // has no answers; only its copies count
+	winners    uint64       // a bit for each of the knownSets that meets the level
 }
 
 // bit returns the set of one node, which is empty if the node is no replica.
@@ -92,6 +116,13 @@ func (v *voters) bit(node object.NodeID) replicaSet {
 
 // enough reports whether some replicas meet the level.
 func (v *voters) enough(s replicaSet) bool {
+	if s < knownSets {
+		return v.winners&(1<<s) != 0
+	}
+	return v.wins(s)
+}
+
+func (v *voters) wins(s replicaSet) bool {
 	t := v.empty
 	for i := range v.ids {
 		if s.has(i) {
@@ -126,6 +157,9 @@ func (v *voters) fewest(s replicaSet) replicaSet {
 
 // failure returns why the level cannot be met without the failed replicas; nil if it can. causes are their errors.
 func (v *voters) failure(failed replicaSet, causes []error) error {
+	if v.enough(v.reachable &^ failed) {
+		return nil
+	}
 	t := v.empty
 	for i := range v.ids {
 		if !(v.reachable &^ failed).has(i) {
