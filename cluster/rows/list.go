@@ -2,7 +2,6 @@ package rows
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
@@ -29,7 +28,7 @@ func (listIndex) load(key Key, r *object.Run) error {
 		return err
 	}
 	if r.Match != nil {
-		return p.search(r)
+		return listSearch{p}.load(r)
 	}
 	return p.load(r, func(rank int) ([]byte, int, error) {
 		if min(rank, p.all-1-rank) <= walkedBlocks*key.opts.RankBlock {
@@ -150,40 +149,6 @@ func (p *places) take(have []object.ElementState, sub []byte, e *object.ElementR
 		addStored(p.key.state, bytes.Clone(sub), &row)
 	}
 	return p.key.budget.admit(p.key.state, sub, e)
-}
-
-// search reads the matches of a run, and the neighbours of the last match. It notes the result in k.Runs.
-func (p *places) search(r *object.Run) error {
-	k, all := p.key.state, p.key.betweenEdges(p.kind)
-	result, have := r.BeginSearch(), k.Elements
-	err := p.each(all.From, all.To, r.Last, func(sub []byte, e *object.ElementRow) bool {
-		matches, more := result.Pass(sub, e.Value)
-		return (!matches || p.take(have, sub, e)) && more
-	})
-	sortElements(k)
-	if found := result.Match.Found; err == nil && len(found) > 0 {
-		result.From, result.To, err = p.neighbours(found[len(found)-1].Sub, all)
-	}
-	k.Runs = append(k.Runs, result)
-	return err
-}
-
-// neighbours reads the element on each side of a sub, within a range that has all live elements. It returns the range that they cover.
-func (p *places) neighbours(at []byte, all elementcache.Range) (from, to []byte, err error) {
-	have := p.key.state.Elements
-	from, to = []byte{p.kind}, []byte{p.kind + 1}
-	before := p.each(all.From, at, true, func(sub []byte, e *object.ElementRow) bool {
-		from = bytes.Clone(sub)
-		p.take(have, sub, e)
-		return false
-	})
-	behind := p.each(successor(at), all.To, false, func(sub []byte, e *object.ElementRow) bool {
-		to = successor(sub)
-		p.take(have, sub, e)
-		return false
-	})
-	sortElements(p.key.state)
-	return from, to, cmp.Or(before, behind)
 }
 
 // updatePlaces keeps what is remembered of the places of a kind in step with the elements.

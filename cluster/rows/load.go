@@ -94,7 +94,7 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 	}
 	for _, e := range rs.Elements {
 		key := st.Key(&keys[e.Key], slot, rs.Keys[e.Key])
-		key.budget = s.budget()
+		key.budget, key.scratch = s.budget(), s
 		var err error
 		switch {
 		case e.IsString():

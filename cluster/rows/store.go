@@ -122,10 +122,13 @@ func (s *shared) cache() *caches {
 // Key is one key of a Store, and the state that its rows are loaded into. It is passed by value, so that it is never allocated.
 type Key struct {
 	*shared
-	state  *object.KeyState
-	slot   object.Slot
-	ref    object.KeyRef
-	budget loadBudget // set while the elements of a read set are loaded
+	state *object.KeyState
+	slot  object.Slot
+	ref   object.KeyRef
+
+	// Set while the elements of a read set are loaded:
+	budget  loadBudget
+	scratch *Scratch
 }
 
 // Key returns the key that ref names. It reads nothing.
@@ -164,12 +167,13 @@ type Scratch struct {
 
 	key         []byte
 	pack        []byte
-	transient   []byte      // see object.ElementRef.Transient
-	loaded      []loadedRow // by key
-	strings     bool        // object.ReadSet.Strings
-	noStrings   bool        // object.ReadSet.NeedsNoStrings
-	head        bool        // a PackedHead may do
-	stringHeads bool        // a StringHead may do
+	transient   []byte                 // see object.ElementRef.Transient
+	loaded      []loadedRow            // by key
+	values      map[*ranks]*valueIndex // of the lists that were searched
+	strings     bool                   // object.ReadSet.Strings
+	noStrings   bool                   // object.ReadSet.NeedsNoStrings
+	head        bool                   // a PackedHead may do
+	stringHeads bool                   // a StringHead may do
 
 	ReadOnly bool // nothing will be stored
 	MayLong  bool // the driver reads the elements of long collections itself: see LongElements
@@ -190,6 +194,7 @@ type loadedRow struct {
 
 // Trim frees the buffers that have more than most bytes.
 func (s *Scratch) Trim(most int) {
+	s.values = nil
 	if cap(s.Rows) > most {
 		s.Rows = nil
 	}

@@ -295,22 +295,18 @@ func TestRunsOfATransactionDouble(t *testing.T) {
 
 // onLongList evaluates an operation on the list 0, 1, 2 ... n-1, with views that hold only what the operation asks for. It returns the reply,
 // the changes, and the largest number of elements in a view.
-func onLongList(t *testing.T, op command.Op, list []object.ElementState) (reply string, changes []object.Change, read int) {
+func onLongList(t *testing.T, op command.Op, list []object.ElementState, lender *object.Stamp) (reply string, changes []object.Change, read int) {
 	t.Helper()
 	stamp := object.Stamp{HLC: 2 * list[0].Row.Stamp.HLC, Node: 1, Inc: 1}
 	for range 5 {
-		k := object.KeyState{Row: object.KeyRow{HasElements: true}, Elements: list, AllElements: true}
+		k := object.KeyState{Row: object.KeyRow{HasElements: true}, Lender: lender}
 		k.Row.Summaries = []object.Summary{{Kind: object.SubListElement, Count: uint64(len(list)), Oldest: list[0].Row.Stamp, Latest: list[0].Row.Stamp}}
-		if run := op.Reads().Elements[0].Run; run != nil && run.Most < len(list) {
-			covered := *run
-			if run.Last {
-				k.Elements = list[len(list)-run.Most:]
-				covered.From = k.Elements[0].Sub
-			} else {
-				k.Elements = list[:run.Most]
-				covered.To = append(slices.Clone(list[run.Most-1].Sub), 0)
+		for _, e := range op.Reads().Elements {
+			if e.Run != nil {
+				loadListRun(&k, e.Run, list)
+			} else if !e.Count {
+				k.Elements, k.AllElements = list, true
 			}
-			k.AllElements, k.Runs = false, []object.Run{covered}
 		}
 		k.Look(stamp.HLC)
 		read = max(read, len(k.Elements))
@@ -323,7 +319,36 @@ func onLongList(t *testing.T, op command.Op, list []object.ElementState) (reply 
 	return "", nil, 0
 }
 
-// LREM, LINSERT and LPOS read a long list only about as far as their last match.
+// loadListRun adds a run or a search of a list to a view.
+func loadListRun(k *object.KeyState, r *object.Run, list []object.ElementState) {
+	covered, taken, more := *r, 0, true
+	if r.Match != nil {
+		covered = r.BeginSearch()
+	}
+	for i := 0; i < len(list) && more; i++ {
+		e, wanted := list[i], true
+		if r.Last {
+			e = list[len(list)-1-i]
+		}
+		switch {
+		case !r.Holds(e.Sub):
+			continue
+		case r.Match != nil:
+			wanted, more = covered.Pass(e.Sub, e.Row.Value)
+		case taken+1 == r.Most && r.Last:
+			covered.From, more = e.Sub, false
+		case taken+1 == r.Most:
+			covered.To, more = append(slices.Clone(e.Sub), 0), false
+		}
+		taken++
+		if at, known := k.FindElement(e.Sub); wanted && !known {
+			k.Elements = slices.Insert(k.Elements, at, e)
+		}
+	}
+	k.Runs = append(k.Runs, covered)
+}
+
+// LREM, LINSERT and LPOS load a prefix of a long list, and then only matches. Of a lent list, they load about as far as their last match.
 func TestSearchesReadAPrefix(t *testing.T) {
 	const n = 120_000
 	pushed := object.Stamp{HLC: object.HLCOf(1000), Node: 1, Inc: 1}
@@ -334,7 +359,7 @@ func TestSearchesReadAPrefix(t *testing.T) {
 	s := newStore(t)
 	for _, c := range []struct {
 		command, reply string
-		read           int
+		read           int // of a lent list
 		before         int // LINSERT: the index of the element behind the new one
 	}{
 		{"LREM l 1 3", ":1", 256, 0},
@@ -347,15 +372,18 @@ func TestSearchesReadAPrefix(t *testing.T) {
 		{"LPOS l 255", ":255", 256, 0},
 		{"LPOS l 119999 RANK -1", ":119999", 256, 0},
 		{"LPOS l 3 RANK -1", ":3", n, 0},
-		{"LPOS l 499 MAXLEN 500", ":499", 512, 0},
+		{"LPOS l 499 MAXLEN 500", ":499", 500, 0},
 		{"LPOS l 110000 MAXLEN 110001", ":110000", n, 0},
 		{"LINSERT l BEFORE 255 x", ":120001", 256, 255},
-		{"LINSERT l AFTER 255 x", ":120001", 8192, 256},
+		{"LINSERT l AFTER 255 x", ":120001", 257, 256},
 		{"LINSERT l AFTER none x", ":-1", n, 0},
 	} {
-		reply, changes, read := onLongList(t, s.queueText(c.command)[0], list)
-		if reply != c.reply || read != c.read {
-			t.Errorf("%s: %s after %d elements, want %s after %d", c.command, reply, read, c.reply, c.read)
+		if reply, _, read := onLongList(t, s.queueText(c.command)[0], list, &pushed); reply != c.reply || read != c.read {
+			t.Errorf("%s, lent: %s after %d elements, want %s after %d", c.command, reply, read, c.reply, c.read)
+		}
+		reply, changes, read := onLongList(t, s.queueText(c.command)[0], list, nil)
+		if reply != c.reply || read > 257 {
+			t.Errorf("%s: %s after %d elements, want %s", c.command, reply, read, c.reply)
 		}
 		if strings.HasPrefix(c.command, "LREM") && fmt.Sprint(":", len(changes)) != c.reply {
 			t.Errorf("%s: %d changes", c.command, len(changes))

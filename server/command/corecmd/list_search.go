@@ -76,6 +76,9 @@ func (o *onMatches) Eval(in *object.Input, v *object.View, m *object.Mutation) r
 
 // readPrefix makes the next evaluation read so many elements, and search no more.
 func (o *onMatches) readPrefix(n int64) {
+	if limit := int64(o.wanted.Most); o.prefix.n < limit {
+		n = min(n, limit)
+	}
 	o.prefix.n, o.beside = min(n, maxRun+1), nil
 	o.read = o.prefix.ref(0)
 }
