@@ -83,8 +83,11 @@ func (p listSearch) index(all elementcache.Range) (*valueIndex, error) {
 		s.values[p.known] = x
 	}
 	const bytesEach = 5 // with the starts
-	if x.hashes != nil || x.passed < p.all || p.key.host.Pending() || !p.key.budget.Take(bytesEach*p.all) {
+	if x.hashes != nil || x.passed < p.all || p.key.host.Pending() {
 		return x, nil
+	}
+	if !p.key.budget.Take(bytesEach * p.all) {
+		return x, p.key.budget.Err()
 	}
 	built := valueIndex{digest: x.digest, hashes: make([]uint32, 0, p.all)}
 	err := p.each(all.From, all.To, false, func(sub []byte, e *object.ElementRow) bool {

@@ -22,6 +22,7 @@ type Change struct {
 	SetElement   bool
 	DropElement  bool
 	KeepTTL      bool // SetElement: the element's expiry stays
+	Kept         bool // SetElement: the key had this element before the same command has cleared it
 	EndExpiry    bool // an expiry of the element that has passed becomes a tombstone
 	retire       bool // qualifies DropElement: see Mutation.RetireElement
 	PutSibling   bool

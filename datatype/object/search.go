@@ -25,12 +25,9 @@ type Place struct {
 	Rank int
 }
 
-// SpanOfKind returns the subs of all elements of a kind.
-func SpanOfKind(kind byte) Span { return Span{Lo: []byte{kind}, Hi: []byte{kind + 1}} }
-
 // BeginSearch returns the result of a search that has passed no element yet.
 func (r *Run) BeginSearch() Run {
-	all := SpanOfKind(r.From[0])
+	all := Span{Lo: []byte{r.From[0]}, Hi: []byte{r.From[0] + 1}}
 	return Run{From: all.Lo, To: all.Lo, Most: r.Most, Last: r.Last, Match: &Match{Value: r.Match.Value, Most: r.Match.Most, Searched: all}}
 }
 

@@ -179,7 +179,7 @@ func (x *Execution) Limit(keys []object.KeyRef, lifetime func([]byte) int64, sta
 func (x *Execution) AddsData() bool {
 	for i := range x.Mutation.Changes {
 		c := &x.Mutation.Changes[i]
-		if c.SetValue && c.Kind != object.ValueNone || c.Add || c.PutSibling || c.SetElement && holdsData(c.Sub[0]) {
+		if c.SetValue && c.Kind != object.ValueNone || c.Add || c.PutSibling || c.SetElement && !c.Kept && holdsData(c.Sub[0]) {
 			return true
 		}
 	}

@@ -12,7 +12,9 @@ type trim struct {
 	command.OneKey
 	keep span
 	refs [3]object.ElementRef // what is read: the head, the length, and the tail
-	kept *countedRange        // is read instead, unless it is nil
+
+	kept  *object.ElementRef // is read instead, unless it is nil
+	tries int                // to read the elements that stay
 }
 
 func parseTrim(args [][]byte, db uint8) (command.Op, resp.Value) {
@@ -28,7 +30,7 @@ func parseTrim(args [][]byte, db uint8) (command.Op, resp.Value) {
 // Reads implements Op.
 func (o *trim) Reads() object.ReadSet {
 	if o.kept != nil {
-		return o.kept.Reads()
+		return object.ReadSet{Keys: o.Keys[:], Elements: []object.ElementRef{*o.kept, {Count: true}}}
 	}
 	r := object.ReadSet{Keys: o.Keys[:], Elements: o.refs[:]}
 	if o.keep.from == 0 {
@@ -48,8 +50,14 @@ func (o *trim) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.V
 	}
 	n := k.Count(object.SubListElement)
 	from, to := o.keep.of(n)
-	if rewrites := n-(to-from) >= max(manyRemoved, to-from) && mayRewrite(in); rewrites || o.kept != nil {
-		return o.rewrite(rewrites, k, m)
+	if n-(to-from) >= max(manyRemoved, to-from) && mayRewrite(in) {
+		o.rewrite(k, placesRun(from, to, n), m)
+		return resp.OK()
+	}
+	if o.kept != nil { // the list has changed since the last try
+		o.kept = nil
+		m.ReadMore()
+		return resp.Value{}
 	}
 	switch {
 	case from < to:
@@ -73,20 +81,34 @@ func (o *trim) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.V
 	return resp.OK()
 }
 
-// rewrite replaces the list with the elements that stay. If that is not wanted any more, it returns to the elements that go.
-func (o *trim) rewrite(wanted bool, k *object.KeyState, m *object.Mutation) resp.Value {
-	switch {
-	case !wanted:
-		o.kept = nil
-		m.ReadMore()
-	case o.kept == nil:
-		o.kept = newCountedRange(o.OneKey, o.keep)
-		m.ReadMore()
-	default:
-		if kept, ok := o.kept.elementsOf(k, m); ok {
-			storeResult(m, 0, k, len(kept), func(i int) (sub, value []byte) { return kept[i].Name, kept[i].Value })
-			keepExpiry(m, k, len(kept))
-		}
+// placesRun returns the run of the elements from one index on, before another, in a list of n elements.
+func placesRun(from, to, n int) *object.Run {
+	if to == n {
+		return &object.Run{From: listFrom, To: listTo, Most: to - from, Last: true}
 	}
-	return resp.OK()
+	return &object.Run{From: listFrom, To: listTo, Most: to - from, Skip: from}
+}
+
+// rewrite replaces the list with the first Most elements of a run, unless it has to read more.
+func (o *trim) rewrite(k *object.KeyState, run *object.Run, m *object.Mutation) {
+	elements, ok := k.InRun(run), run.Most == 0 || k.Reaches(run)
+	if run.Skip > 0 && run.Most > 0 {
+		elements, ok = k.Placed(run)
+	}
+	if !ok {
+		o.kept = &object.ElementRef{Run: run}
+		if o.tries++; o.tries > maxTries {
+			o.kept = new(command.LiveRef(0))
+		}
+		m.ReadMore()
+		return
+	}
+	kept := make([]command.Element, 0, run.Most)
+	for sub, value := range elements {
+		if len(kept) == run.Most {
+			break
+		}
+		kept = append(kept, command.Element{Name: sub, Value: value})
+	}
+	keepOnly(m, k, len(kept), func(i int) (sub, value []byte) { return kept[i].Name, kept[i].Value })
 }

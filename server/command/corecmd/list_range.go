@@ -36,7 +36,7 @@ func parseRange(args [][]byte, db uint8) (command.Op, resp.Value) {
 	if !ok {
 		return nil, resp.ErrNotInteger.Value()
 	}
-	r := reach{side: object.Head}
+	r := reach{side: object.Head, n: firstPrefix}
 	if s == (span{0, -1}) {
 		return onLongKey(object.TypeList, args[1], db, evalWholeList, longList), resp.Value{}
 	}
@@ -51,7 +51,7 @@ func parseRange(args [][]byte, db uint8) (command.Op, resp.Value) {
 	case s.from < 0 && s.from > -all && s.to < 0 && s.to >= -nearEnd:
 		r = reach{side: object.Tail, n: -s.from}
 	default:
-		return newCountedRange(command.OnKey(args[1], db), s), resp.Value{}
+		return &countedRange{OneKey: command.OnKey(args[1], db), span: s, reach: r, elements: [2]object.ElementRef{r.ref(0), {Count: true}}}, resp.Value{}
 	}
 	return newOnList(args[1], db, r, func(_ *object.Input, k *object.KeyState, found []command.Element, _ *object.Mutation) resp.Value {
 		if r.side == object.Tail {
@@ -76,11 +76,6 @@ type countedRange struct {
 	tries    int
 }
 
-func newCountedRange(key command.OneKey, s span) *countedRange {
-	r := reach{side: object.Head, n: firstPrefix}
-	return &countedRange{OneKey: key, span: s, reach: r, elements: [2]object.ElementRef{r.ref(0), {Count: true}}}
-}
-
 // Reads implements Op.
 func (o *countedRange) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.Keys[:], Elements: o.elements[:]}
@@ -88,23 +83,17 @@ func (o *countedRange) Reads() object.ReadSet {
 
 // Eval implements Op.
 func (o *countedRange) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
+	k, ref := &v.Keys[0], &o.elements[0]
 	o.LookUp(k)
 	if err := command.Mismatch(k, object.TypeList); err != "" {
 		return err.Value()
 	}
-	found, _ := o.elementsOf(k, m)
-	return resp.Array(valueReplies(found)...)
-}
-
-// elementsOf returns the elements of the span. It returns false if the view has too few, and m says so.
-func (o *countedRange) elementsOf(k *object.KeyState, m *object.Mutation) ([]command.Element, bool) {
-	n, ref := k.Count(object.SubListElement), &o.elements[0]
+	n := k.Count(object.SubListElement)
 	from, to := o.span.of(n)
 	r := reach{side: object.Head, n: int64(to)}
 	switch {
 	case from == to:
-		return nil, true
+		return resp.Array()
 	case from <= nearEnd || to-from > maxRun:
 	case n-to <= nearEnd:
 		r = reach{side: object.Tail, n: int64(n - from)}
@@ -116,16 +105,16 @@ func (o *countedRange) elementsOf(k *object.KeyState, m *object.Mutation) ([]com
 			ref.Run = nil
 		}
 		m.ReadMore()
-		return nil, false
+		return resp.Value{}
 	}
 	found, ok := r.of(k, ref, m)
 	if !ok {
-		return nil, false
+		return resp.Value{}
 	}
 	if found = found[max(len(found)-(to-from), 0):]; r.side == object.Tail {
 		slices.Reverse(found)
 	}
-	return found, true
+	return resp.Array(valueReplies(found)...)
 }
 
 // headRange is LRANGE of a span that is counted from the head: a page of a feed.

@@ -29,7 +29,7 @@ func (listType) Commands(command.Limits) []command.Command {
 		{Name: "lset", Parse: parseListSet},
 		{Name: "linsert", Parse: parseInsert},
 		{Name: "lrem", Parse: parseRemove},
-		{Name: "ltrim", Parse: parseTrim},
+		{Name: "ltrim", Parse: parseTrim, Notify: notifyRemoval("ltrim")},
 
 		waiting("blpop", parseBlockingPop(head), lastArgument, notifyPopFirst),
 		waiting("brpop", parseBlockingPop(tail), lastArgument, notifyPopFirst),

@@ -77,7 +77,12 @@ func dropZSet(m *object.Mutation, key int, k *object.KeyState, members []zsetMem
 
 // storeZSet makes key a sorted set of these members, or nothing when there are none.
 func storeZSet(m *object.Mutation, key int, k *object.KeyState, members []zsetMember) resp.Value {
-	return storeResult(m, key, k, len(members), func(i int) (sub, value []byte) {
+	return storeResult(m, key, k, len(members), zsetElements(members))
+}
+
+// zsetElements returns the function that encodes each of some members.
+func zsetElements(members []zsetMember) func(i int) (sub, value []byte) {
+	return func(i int) (sub, value []byte) {
 		return object.Ranked(members[i].name), object.AppendScore(nil, members[i].score)
-	})
+	}
 }

@@ -51,7 +51,7 @@ func (o *removal) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 }
 
 // drop removes each member by itself, unless there are too many.
-func (o *removal) drop(_ *object.Input, k *object.KeyState, m *object.Mutation) (removed int, done bool) {
+func (o *removal) drop(in *object.Input, k *object.KeyState, m *object.Mutation) (removed int, done bool) {
 	gone, ok := o.gone.members(k)
 	switch {
 	case !ok:
@@ -59,6 +59,9 @@ func (o *removal) drop(_ *object.Input, k *object.KeyState, m *object.Mutation) 
 	case o.gone.most == 0 || len(gone) < o.gone.most:
 		dropZSet(m, 0, k, gone)
 		return len(gone), true
+	case !mayRewrite(in):
+		o.readGone(0)
+		return 0, false
 	}
 	for _, s := range o.gone.outside(k.Count(object.SubZSetMember)) {
 		o.kept = append(o.kept, newPart(s))
@@ -87,8 +90,7 @@ func (o *removal) rewrite(in *object.Input, k *object.KeyState, m *object.Mutati
 		return 0, false
 	}
 	if len(kept) < all {
-		storeZSet(m, 0, k, kept)
-		keepExpiry(m, k, len(kept))
+		keepOnly(m, k, len(kept), zsetElements(kept))
 	}
 	return all - len(kept), true
 }

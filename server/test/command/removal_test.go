@@ -6,6 +6,7 @@ import (
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -18,20 +19,20 @@ func TestRemovalOfMostElements(t *testing.T) {
 		head, tail int
 	}{
 		{"ZREMRANGEBYSCORE Z -inf 35000", ":35001", 0, size - 35001},
-		{"LTRIM L 2000 2010", "OK", 2000, 2011},
+		{"LTRIM L -5 -1", "OK", size - 5, size},
 		{"ZREMRANGEBYSCORE Z (4 (35700", ":35695", 5, size - 35700},
 		{"ZREMRANGEBYLEX Z [e000002 (e035760", ":35758", 2, size - 35760},
 		{"ZREMRANGEBYRANK Z 1200 -3", ":34566", 1200, 2},
 		{"ZREMRANGEBYRANK Z 0 35000", ":35001", 0, size - 35001},
 		{"ZREMRANGEBYLEX Z - +", fmt.Sprint(":", size), 0, 0},
-		{"LTRIM L -5 -1", "OK", size - 5, size},
+		{"LTRIM L 2000 2010", "OK", 2000, 2011},
 		{"LTRIM L 0 600", "OK", 0, 601},
 		{"LTRIM L 5 2", "OK", 0, 0},
 	}
-	ways := []servertest.Runner{servertest.Plainly, inScript, inTwoSlots}
+	ways := []servertest.Runner{servertest.Plainly, servertest.InMulti, inScript, inOpenScript, inTwoSlots}
 	shapes := []int{3, 1}
 	if testing.Short() {
-		cases, ways, shapes = cases[:2], ways[:1], shapes[:1]
+		cases, ways, shapes = cases[:2], []servertest.Runner{servertest.Plainly, inOpenScript}, shapes[:1]
 	}
 	for _, nodes := range shapes {
 		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -46,11 +47,15 @@ func TestRemovalOfMostElements(t *testing.T) {
 					c.Want(":1", "EXPIREAT", key, "9000000000")
 					c.Do("AT", "ALL", "PERSIST", "{c}none") // all replicas have stored the copy
 					w.Meter.RowsWritten.Store(0)
+					w.Meter.RowsRead.Store(0)
 					if got := servertest.Show(run(c, args)[0]); got != removal.reply {
 						t.Fatalf("%s, way %d: %s", removal.line, way, got)
 					}
 					if n := w.Meter.RowsWritten.Load(); n > size/2 {
 						t.Errorf("%s, way %d: %d rows are written", removal.line, way, n)
+					}
+					if n := w.Meter.RowsRead.Load(); n > size && args[0] == "LTRIM" && removal.head != 2000 { // ranks need a walk
+						t.Errorf("%s, way %d: %d rows are read", removal.line, way, n)
 					}
 					wantRest(c, args[0], removal.head, removal.tail)
 					c.Do("DEL", key)
@@ -58,6 +63,11 @@ func TestRemovalOfMostElements(t *testing.T) {
 			}
 		})
 	}
+}
+
+// inOpenScript runs a script that a cluster rehearses first, because it could find other keys.
+func inOpenScript(c *servertest.Client, commands ...[]string) []resp.Value {
+	return inScriptOn(c, nil, commands)
 }
 
 // wantRest compares what a removal has left with two ranges of the original key.
@@ -82,4 +92,22 @@ func wantRest(c *servertest.Client, command string, head, tail int) {
 		expiry = ":-2"
 	}
 	c.Want(expiry, "EXPIRETIME", key)
+}
+
+// Such a removal has the usual events, and frees a full disk.
+func TestRemovalOfMostElementsIsARemoval(t *testing.T) {
+	servertest.RunVirtual(t, "standalone", func(t *testing.T) {
+		w := servertest.NewCluster(t, 1, 1)
+		c, listener := w.Dial(0), w.Dial(0)
+		fillCollections(c, "", object.BulkElements+10)
+		c.Want(":1", "EXPIRE", "{c}Z", "90000")
+		w.Servers[0].Configure(func(s *server.Settings) { s.KeyEvents = "KA" })
+		listener.Do("SUBSCRIBE", "__keyspace@0__:{c}Z")
+		listener.Do("SUBSCRIBE", "__keyspace@0__:{c}L")
+		w.WriteErrors[0].Store(new(servertest.ErrDiskFull))
+		c.WantPipelined(fmt.Sprint(":", object.BulkElements, "; OK"), "ZREMRANGEBYSCORE {c}Z 10 +inf; LTRIM {c}L 1 0")
+		listener.Next(`["message" "__keyspace@0__:{c}Z" "zremrangebyscore"]`)
+		listener.Next(`["message" "__keyspace@0__:{c}L" "ltrim"]`)
+		listener.Next(`["message" "__keyspace@0__:{c}L" "del"]`)
+	})
 }
