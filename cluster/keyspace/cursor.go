@@ -19,7 +19,7 @@ func ShortCursor(cursor uint64) uint64 {
 	return (cursor&broadCursor|position)>>cutBits | uint64(b)
 }
 
-// LongCursor undoes ShortCursor. A number that is too large for a short cursor begins the scan again.
+// LongCursor undoes ShortCursor. A long cursor from before the upgrade begins the scan again, and a greater number ends it.
 func LongCursor(short uint64) uint64 {
 	switch short / (broadCursor >> cutBits) {
 	case 0:
@@ -27,7 +27,10 @@ func LongCursor(short uint64) uint64 {
 	case 1:
 		return breadth(short & breadthMask).cursor(short << cutBits % broadCursor)
 	}
-	return 0
+	if short < 2*broadCursor {
+		return 0
+	}
+	return short
 }
 
 func splitCursor(cursor uint64) (position uint64, b breadth) {
