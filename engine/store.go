@@ -93,6 +93,7 @@ type Store struct {
 	ending     chan struct{} // closed when Close begins
 	stop       <-chan struct{}
 	cancel     func() // closes stop
+	scheduler  *compaction.Scheduler
 	wg         sync.WaitGroup
 }
 

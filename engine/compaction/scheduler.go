@@ -20,6 +20,7 @@ type Scheduler struct {
 	db    pebble.DBForCompaction // set once, by Register
 	poke  chan struct{}          // capacity 1: one more may be allowed
 	stop  chan struct{}
+	halt  sync.Once // closes stop
 	done  sync.WaitGroup
 
 	mu      sync.Mutex // after the locks of Pebble
@@ -43,7 +44,13 @@ func (c *Scheduler) Unregister() {
 	c.mu.Lock()
 	c.stopped = true
 	c.mu.Unlock()
-	close(c.stop)
+	c.Halt()
+}
+
+// Halt returns when no compaction that has had to wait can begin any more. It must precede the cancellation of a manual compaction:
+// Pebble keeps the pick of a waiting compaction, and panics if it is to run a cancelled one.
+func (c *Scheduler) Halt() {
+	c.halt.Do(func() { close(c.stop) })
 	c.done.Wait()
 }
 

@@ -87,3 +87,19 @@ func TestOptionalCompactionsRestAfterTombstones(t *testing.T) {
 		}
 	})
 }
+
+func TestNoWaitingCompactionBeginsAfterHalt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db := &backlog{began: make(chan pebble.CompactionGrantHandle, 1)}
+		c := NewScheduler(func() bool { return false }, func() bool { return false })
+		c.Register(0, db)
+		defer c.Unregister()
+		c.Halt()
+		db.allowed.Store(1)
+		c.Wake()
+		time.Sleep(time.Minute)
+		if len(db.began) > 0 {
+			t.Error("a compaction has begun")
+		}
+	})
+}
