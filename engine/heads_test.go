@@ -314,7 +314,6 @@ func TestPowerCutAfterARangeHasChanged(t *testing.T) {
 // awaitHead reads a key until it has its head. A read adds none while the tables of heads are not loaded.
 func awaitHead(t *testing.T, s *Store, key []byte, v stringVersion) {
 	t.Helper()
-	s.points.load(func() {}, nil) // only a filter shows that the head is missing, and the second read finds the row in the cache
 	spinUntil(t, "a read has added the head", func() bool {
 		if row, err := s.Get(nil, key); err != nil || !bytes.Equal(row, v.row()) {
 			t.Fatalf("a row without a head has %d bytes: %v", len(row), err)
