@@ -63,10 +63,6 @@ func (t *Tables) Lacks(key []byte) bool {
 		return false
 	}
 	k := newWanted(key)
-	if v.oldestMayHave(k) {
-		v.readers.RUnlock()
-		return false
-	}
 	files := t.hold(v, k, make([]*file, 0, usualRuns))
 	defer t.release(v, files)
 	for _, f := range files {
