@@ -8,7 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 
-	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/blocksum"
 )
 
@@ -59,22 +58,21 @@ func (r *blockReader) search(f *file, h block.Handle, key []byte) (v version, ha
 		return version{answer: Unknown}, true
 	}
 	r.decoder.Init(f.schema, data)
+	// Only older versions of a key can have their values in other blocks, so nothing has to fetch them.
+	r.rows.InitOnce(f.schema, f.reader.Comparer, nil)
+	if r.rows.Init(&r.decoder, block.NoTransforms) != nil {
+		return version{answer: Unknown}, true
+	}
 	r.file, r.offset = f, h.Offset
 	return r.searchAgain(key)
 }
 
-// holdsString reports whether key is a string row in the block that was searched last. Such a row is read right after its key row.
-func (r *blockReader) holdsString(f *file, h block.Handle, key []byte) bool {
-	return r.file == f && r.offset == h.Offset && object.IsStringRow(key)
-}
+// holds reports whether a block is the one that was searched last. A string row is read right after its key row, and settling reads
+// neighbouring keys.
+func (r *blockReader) holds(f *file, h block.Handle) bool { return r.file == f && r.offset == h.Offset }
 
 // searchAgain is search for the block that the reader holds.
 func (r *blockReader) searchAgain(key []byte) (v version, has bool) {
-	// Only older versions of a key can have their values in other blocks, so nothing has to fetch them.
-	r.rows.InitOnce(r.file.schema, r.file.reader.Comparer, nil)
-	if r.rows.Init(&r.decoder, block.NoTransforms) != nil {
-		return version{answer: Unknown}, true
-	}
 	kv := r.rows.SeekGE(key, 0)
 	if kv == nil || !bytes.Equal(kv.K.UserKey, key) {
 		return version{}, false

@@ -100,6 +100,7 @@ func (t *file) load(o sstable.ReaderOptions, filterFits func(bytes int64) bool) 
 
 func (t *file) loadIndex(layout *sstable.Layout) error {
 	t.offsets = make([]uint32, 1, len(layout.Data)+1)
+	t.separators.grow(len(layout.Data))
 	for _, h := range layout.Data {
 		if h.Offset != uint64(t.offsets[len(t.offsets)-1]) {
 			return errLayout

@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"math/bits"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2"
@@ -70,10 +71,13 @@ const (
 	mostExtraLines = 32
 )
 
+// idleChunks has the chunks of finished tables.
+var idleChunks = sync.Pool{New: func() any { return new([chunkHashes]uint64) }}
+
 // AddKey implements pebble.FilterWriter.
 func (w *filterWriter) AddKey(key []byte) {
 	if w.keys%chunkHashes == 0 {
-		w.chunks = append(w.chunks, make([]uint64, 0, chunkHashes))
+		w.chunks = append(w.chunks, idleChunks.Get().(*[chunkHashes]uint64)[:0])
 	}
 	last := &w.chunks[len(w.chunks)-1]
 	*last = append(*last, filterHash(key))
@@ -94,6 +98,7 @@ func (w *filterWriter) Finish(dst []byte) []byte {
 				line[at] |= mask
 			}
 		}
+		idleChunks.Put((*[chunkHashes]uint64)(chunk[:chunkHashes]))
 	}
 	*w = filterWriter{}
 	return dst

@@ -2,6 +2,8 @@ package lookup
 
 import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
+
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Answer says what the tables have under a key.
@@ -63,6 +65,10 @@ func (t *Tables) Lacks(key []byte) bool {
 		return false
 	}
 	k := newWanted(key)
+	if v.oldestMayHave(k) {
+		v.readers.RUnlock()
+		return false
+	}
 	files := t.hold(v, k, make([]*file, 0, usualRuns))
 	defer t.release(v, files)
 	for _, f := range files {
@@ -128,7 +134,7 @@ func (t *Tables) newest(r *blockReader, f *file, k wanted) (v version, has bool)
 	if !ok || h.Length > largestBlock {
 		return version{answer: Unknown}, true
 	}
-	if r.holdsString(f, h, k.whole) {
+	if r.holds(f, h) && object.IsStringRow(k.whole) {
 		return r.searchAgain(k.whole)
 	}
 	cached := t.readCached(f, r.room(h), h.Offset)

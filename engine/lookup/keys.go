@@ -36,6 +36,12 @@ type keyList struct {
 	tails []byte
 }
 
+// grow makes space for the heads of so many more keys.
+func (l *keyList) grow(keys int) {
+	l.heads = slices.Grow(l.heads, keys)
+	l.ends = slices.Grow(l.ends, keys)
+}
+
 // add appends a key that is not below the last one.
 func (l *keyList) add(key []byte) {
 	k := newSearchKey(key)

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// memoEntries is several times the number of reads that are usually between their Warm and their Find.
-	memoEntries = 128
+	// memoEntries is several times the number of reads that are usually between their Warm and their Find. Settling has the most.
+	memoEntries = 512
 	// largestMemo limits the bytes of an entry. A larger row is read twice.
 	largestMemo = 16 << 10
 )

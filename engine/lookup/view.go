@@ -100,6 +100,23 @@ func newWanted(key []byte) wanted { return wanted{newSearchKey(key), filterHash(
 // usualRuns is how many runs a tree has at most while compactions keep up.
 const usualRuns = 40
 
+// oldestMayHave reports whether the lowest level may have a key. That level has most keys, so the other runs need no look then.
+func (v *view) oldestMayHave(k wanted) bool {
+	if len(v.runs) == 0 {
+		return false
+	}
+	e := v.runs[len(v.runs)-1].entryOf(k.searchKey)
+	if e == nil {
+		return false
+	}
+	f := e.loaded.Load()
+	if f == nil {
+		return false
+	}
+	_, may := f.locate(k)
+	return may
+}
+
 // appendFiles appends the files of the tables whose range has k, the newest first. It ends with nil at a file that is not loaded. It prefetches
 // all filters, and the index of the oldest file, which most likely has the key.
 func (v *view) appendFiles(files []*file, k wanted) []*file {

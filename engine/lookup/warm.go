@@ -4,6 +4,8 @@ import (
 	"runtime"
 
 	"github.com/cockroachdb/pebble/v2/sstable/block"
+
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Misses returns how many blocks Find has waited for. It stays 0 on a file system that cannot say whether a read would wait.
@@ -33,20 +35,21 @@ func (t *Tables) Probe(key []byte, wait bool) (missing bool, _ Answer) {
 	return w.missing, answer
 }
 
-// Await is a Probe that waits, for background work.
+// Await is a Probe that waits, for background work that takes keys in ascending order.
 func (t *Tables) Await(key []byte) Answer {
-	w := warming{tables: t, wait: true, watch: t.opts.WatchAwait}
+	w := warming{tables: t, wait: true, ascending: true, watch: t.opts.WatchAwait}
 	return w.run(key)
 }
 
 // warming is one call of Warm, Probe or Await.
 type warming struct {
-	tables  *Tables
-	reader  *blockReader
-	wait    bool
-	watch   Watcher // may be nil
-	missing bool
-	newest  version // of the key, once a block has shown it
+	tables    *Tables
+	reader    *blockReader
+	wait      bool
+	ascending bool    // the previous key may have been in the same block
+	watch     Watcher // may be nil
+	missing   bool
+	newest    version // of the key, once a block has shown it
 }
 
 func (w *warming) run(key []byte) Answer {
@@ -119,7 +122,7 @@ func (w *warming) file(f *file, k wanted) Answer {
 
 // rows is the last step of file: it warms the block of rows.
 func (w *warming) rows(f *file, h block.Handle, k wanted) Answer {
-	if w.reader.holdsString(f, h, k.whole) {
+	if w.reader.holds(f, h) && (w.ascending || object.IsStringRow(k.whole)) {
 		return w.found(w.reader.searchAgain(k.whole))
 	}
 	read := w.tables.readCached(f, w.reader.room(h), h.Offset)
