@@ -118,7 +118,7 @@ func (r *Reclaimer) effort() effort {
 	case r.Space.Now() == Watched:
 		return effort{interval: 2 * time.Second, sampleRate: 32 << 20, deadShare: usualDeadShare, piece: TableMax}
 	}
-	return effort{interval: 10 * time.Second, sampleRate: 8 << 20, deadShare: usualDeadShare, piece: TableMax}
+	return effort{interval: 10 * time.Second, sampleRate: 2 << 20, deadShare: usualDeadShare, piece: TableMax}
 }
 
 // pause returns the pause after a round whose sampling has read cost bytes.
@@ -349,6 +349,7 @@ func (v *sampler) take(ctx context.Context, tables []layout.Table, step int64) (
 			v.samples = append(v.samples, slices.Repeat([]sample{{key: t.Last}}, len(positions))...)
 			continue
 		}
+		v.yield()
 		v.cost += tableCost
 		f, err := damage.OpenTable(v.tables.FS, t.Name, v.tables.Options)
 		if err == nil {

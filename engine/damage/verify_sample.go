@@ -15,18 +15,25 @@ import (
 // Sample calls fn with the rows at some positions of the table, from 0 for its first byte to 1 for its end. So a row is met in proportion to
 // its size. The row of a deletion is empty.
 func (t *Table) Sample(positions []float64, fn func(object.Write) error) error {
-	blocks, _, err := t.Blocks()
-	if err != nil || len(blocks) == 0 {
+	l, err := t.layout()
+	if err != nil || len(l.Data) == 0 {
 		return err
 	}
-	separators, err := t.separators()
-	if err != nil {
-		return err
+	blocks, last := l.Data, len(l.Data)-1
+	locate := func(position float64) (offset uint64, i int) {
+		offset = uint64(position * float64(blocks[last].Offset+blocks[last].Length))
+		return offset, sort.Search(last, func(i int) bool { return blocks[i+1].Offset > offset })
 	}
-	last := len(blocks) - 1
+	separators := make(map[int][]byte)
 	for _, position := range positions {
-		offset := uint64(position * float64(blocks[last].Offset+blocks[last].Length))
-		i := sort.Search(last, func(i int) bool { return blocks[i+1].Offset > offset })
+		_, i := locate(position)
+		separators[i-1], separators[i] = nil, nil
+	}
+	if err := t.fillSeparators(separators); err != nil {
+		return err
+	}
+	for _, position := range positions {
+		offset, i := locate(position)
 		var from []byte
 		if i > 0 {
 			from = append(bytes.Clone(separators[i-1]), 0)
@@ -44,6 +51,17 @@ func (t *Table) Sample(positions []float64, fn func(object.Write) error) error {
 		}
 	}
 	return nil
+}
+
+// fillSeparators sets the separators of the blocks whose numbers are in a map. Copies of all separators would fill a small heap many times.
+func (t *Table) fillSeparators(of map[int][]byte) error {
+	i := 0
+	return t.eachSeparator(func(key []byte) {
+		if _, wanted := of[i]; wanted {
+			of[i] = bytes.Clone(key)
+		}
+		i++
+	})
 }
 
 // rowAt returns the row at a position among the bytes of the rows from first to last. Its key is nil if there are no such rows.

@@ -27,6 +27,8 @@ type Table struct {
 	r      *sstable.Reader
 	room   []byte
 	fenced fencedFile // what r reads
+
+	parts *sstable.Layout // nil until layout has read it
 }
 
 // OpenTable opens a table. Its errors and those of the Table mean damage, unless they wrap ErrUnreadable.
@@ -52,6 +54,14 @@ func OpenTable(fs vfs.FS, name string, o *pebble.Options) (*Table, error) {
 // Close closes the file.
 func (t *Table) Close() { _ = t.r.Close() } // it was only read
 
+// layout returns where the table's blocks are. It reads the whole index, at the first call.
+func (t *Table) layout() (_ *sstable.Layout, err error) {
+	if t.parts == nil {
+		t.parts, err = t.r.Layout()
+	}
+	return t.parts, err
+}
+
 // Check reads a block and compares it with its checksum.
 func (t *Table) Check(h block.Handle) error {
 	n := int(h.Length) + block.TrailerLen
@@ -76,7 +86,7 @@ func (f *blockFile) ReadAt(p []byte, offset int64) (int, error) {
 
 // Blocks returns the blocks of the table's rows in their order, and all others. The table is read no further than its index.
 func (t *Table) Blocks() (rows, others []block.Handle, err error) {
-	l, err := t.r.Layout()
+	l, err := t.layout()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -95,14 +105,20 @@ func (t *Table) Blocks() (rows, others []block.Handle, err error) {
 
 // separators returns, for each block of rows, a key that is not below any of its rows, and below those of the next block.
 func (t *Table) separators() (keys [][]byte, err error) {
-	l, err := t.r.Layout()
+	err = t.eachSeparator(func(key []byte) { keys = append(keys, slices.Clone(key)) })
+	return keys, err
+}
+
+// eachSeparator calls fn with the separators in ascending order. A key is valid only during fn.
+func (t *Table) eachSeparator(fn func(key []byte)) error {
+	l, err := t.layout()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, h := range l.Index {
 		b, err := t.r.BlockReader().Read(context.Background(), block.NoReadEnv, nil, h, blockkind.Metadata, func(*block.Metadata, []byte) error { return nil })
 		if err != nil {
-			return nil, err
+			return err
 		}
 		var it block.IndexBlockIterator = new(rowblk.IndexIter)
 		if l.Format.BlockColumnar() {
@@ -110,14 +126,14 @@ func (t *Table) separators() (keys [][]byte, err error) {
 		}
 		err = it.Init(t.r.Comparer, b.BlockData(), block.NoTransforms)
 		for ok := err == nil && it.First(); ok; ok = it.Next() {
-			keys = append(keys, slices.Clone(it.Separator()))
+			fn(it.Separator())
 		}
 		b.Release()
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return keys, nil
+	return nil
 }
 
 // Nearest returns the first row key from a key on, or the last one before it, of the blocks that can be read.
