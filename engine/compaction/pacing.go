@@ -163,7 +163,7 @@ func CommitDelay(fill float64) time.Duration {
 func shareAt(buffered float64, sublevels int) float64 {
 	const calm = 0.88
 	buffer := max((buffered-calm)/(1-calm), 0)
-	level0 := max(float64(sublevels-L0Compaction)/(L0Stop-L0Compaction), 0)
+	level0 := max(float64(sublevels-L0Compaction)/(L0Slow-L0Compaction), 0)
 	return usualShare + (urgentShare-usualShare)*min(max(buffer*buffer*buffer, level0*level0), 1)
 }
 

@@ -27,8 +27,8 @@ func TestShareGrowsWithBacklog(t *testing.T) {
 	if a, b := FlushDelay(L0Compaction), FlushDelay(L0Stop); a != 0 || b == 0 {
 		t.Errorf("flushes wait %v without a backlog, %v with a full level 0", a, b)
 	}
-	if a, b := shareAt(1.2, 0), shareAt(0, L0Stop); a != urgentShare || b != urgentShare {
-		t.Errorf("with a full buffer %v, with a full level 0 %v", a, b)
+	if a, b := shareAt(1.2, 0), shareAt(0, L0Slow); a != urgentShare || b != urgentShare {
+		t.Errorf("with a full buffer %v, and %v just before level 0 delays flushes", a, b)
 	}
 }
 
