@@ -104,12 +104,14 @@ func (l *runtimeLimit) adjust() {
 	}
 }
 
-// At least usualGarbage may accumulate between two collections, or leastGarbage if only that keeps the process within memory.limit.
-const usualGarbage, leastGarbage = 4 << 20, 2 << 20
+// The garbage that may accumulate between two collections at least: a sixteenth of memory.limit, from garbageStep to usualGarbage.
+// It is leastGarbage if only that keeps the process within memory.limit. Each collection delays the commands of a small node.
+const usualGarbage, garbageStep, leastGarbage = 12 << 20, 4 << 20, 2 << 20
 
 // floor returns the lowest useful limit. Without room for garbage each allocation starts a collection, even in an idle node.
 func (l *runtimeLimit) floor(need, outside int64) int64 {
-	usual, room := (need/usualGarbage+2)*usualGarbage, l.whole-outside
+	garbage := min(max(l.whole-sizing.Usable(l.whole), garbageStep), usualGarbage)
+	usual, room := ((need+garbage)/garbageStep+1)*garbageStep, l.whole-outside
 	if need+leastGarbage > room {
 		return usual // more collections would not keep the limit either
 	}

@@ -126,7 +126,7 @@ func TestRuntimeLimit(t *testing.T) {
 
 func TestGarbageYieldsToTheLimit(t *testing.T) {
 	l := runtimeLimit{whole: 128 * mib}
-	for need, want := range map[int64]int64{40: 48, 52: 56, 55: 57, 56: 58, 57: 64} {
+	for need, want := range map[int64]int64{40: 52, 52: 56, 55: 57, 56: 58, 57: 68} {
 		if got := l.floor(need*mib, 70*mib); got != want*mib {
 			t.Errorf("the runtime needs %d of 58 MiB: its limit is %d MiB, want %d", need, got/mib, want)
 		}
