@@ -44,20 +44,22 @@ func (d *deferredRows) announce(ws []object.Write) {
 	}
 }
 
-// deferral reads a key's deferred row, and the former row if there is a deferred row. It fills no cache.
-func (s *Store) deferral(key []byte) (d object.Deferral, err error) {
+// deferral reads a key's deferred row, and the former row if there is a deferred row. It fills no cache. The rows use the capacity of room,
+// which is empty.
+func (s *Store) deferral(room, key []byte) (d object.Deferral, err error) {
 	at := s.deferred.keyOf(key)
 	if at == nil {
 		return d, nil
 	}
-	if d.Row, _, err = s.read(nil, at); d.Row == nil {
+	if d.Row, _, err = s.read(room, at); d.Row == nil {
 		return d, err
 	}
-	if head := s.stringHead(nil, key); head != nil {
+	room = d.Row[len(d.Row):]
+	if head := s.stringHead(room, key); head != nil {
 		d.Former, d.StringRow = object.CutHead(head)
 		return d, nil
 	}
-	d.Former, _, err = s.read(nil, key)
+	d.Former, _, err = s.read(room, key)
 	d.StringRow = object.PeekDetached(d.Former) != 0
 	return d, err
 }
@@ -74,7 +76,7 @@ func (s *Store) hasDeferred(key []byte) bool {
 
 // resolved appends the row of a key that has a deferred row. It returns nil for any other key.
 func (s *Store) resolved(dst, key []byte) ([]byte, error) {
-	d, err := s.deferral(key)
+	d, err := s.deferral(nil, key)
 	if err != nil || d.Row == nil {
 		return nil, err
 	}
@@ -121,9 +123,10 @@ func (d Deferrer) Saves(key []byte) bool {
 }
 
 // Deferral returns a key's deferred row with its former row. It is called like Get, and also reads the rows of lost spans.
-func (d Deferrer) Deferral(key []byte) (object.Deferral, error) {
+// The rows use the capacity of room, which is empty.
+func (d Deferrer) Deferral(room, key []byte) (object.Deferral, error) {
 	if s := d.Store; s.cache == nil || !s.cache.Has(key) {
-		return s.deferral(key)
+		return s.deferral(room, key)
 	}
 	return object.Deferral{}, nil
 }

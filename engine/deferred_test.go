@@ -32,7 +32,7 @@ func fieldKeyOf(n int) []byte { return append(headTwinKey(n), object.Field([]byt
 // settle stores a key's deferred row as its key row, as a node does before any other write of the key.
 func (w *deferredTwin) settle(n int) {
 	key := headTwinKey(n)
-	d, err := Deferrer{w.Store}.Deferral(key)
+	d, err := Deferrer{w.Store}.Deferral(make([]byte, 0, 64), key)
 	noError(w.t, err)
 	if found := d.Row != nil; found != w.deferred[n] {
 		w.t.Fatalf("key %d has a deferred row: %v", n, found)

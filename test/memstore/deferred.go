@@ -62,7 +62,7 @@ func (d *Deferrer) Full() bool { return d.Reserve != nil && d.Reserve.Load() }
 func (*Deferrer) Saves([]byte) bool { return true }
 
 // Deferral is Store.Deferral.
-func (d *Deferrer) Deferral(key []byte) (object.Deferral, error) {
+func (d *Deferrer) Deferral(_, key []byte) (object.Deferral, error) {
 	d.Store.mu.Lock()
 	defer d.Store.mu.Unlock()
 	found, err := d.Store.s.Deferral(key)

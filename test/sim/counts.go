@@ -275,7 +275,7 @@ func (s *stock) open(slots int) *stock {
 	s.Rows, s.totals = n.store, make(map[inventory.Place]inventory.Totals)
 	opened, totals, err := inventory.Open(inventory.Options{
 		Host: s, First: object.Slot(part * slots), End: object.Slot((part + 1) * slots), Latest: n.ceiling, StepRows: 1 + int(n.w.plan.seed%5),
-		ListedKeys: int(n.w.plan.seed % 3),
+		ListedBytes: int(n.w.plan.seed%3) * 60,
 	})
 	if err != nil {
 		n.w.fail("I53 totals", -1, "node %d cannot read its counts: %v", n.index, err)

@@ -34,7 +34,7 @@ func (s *stock) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 }
 
 // Deferral implements inventory.Host.
-func (s *stock) Deferral(key []byte) (object.Deferral, error) { return s.n.store.Deferral(key) }
+func (s *stock) Deferral(_, key []byte) (object.Deferral, error) { return s.n.store.Deferral(key) }
 
 // settleBefore returns the writes that settle the deferred rows of a change's keys, and perhaps some keys of a pass.
 func (s *stock) settleBefore(c *inventory.Change) []object.Write {
@@ -71,7 +71,8 @@ func (s *stock) advancePass(to *inventory.Settlement) error {
 	if s.pass == nil {
 		s.pass = s.inventory.BeginPass()
 	}
-	keys, last, err := s.pass.Next(1)
+	_, err := s.pass.ReadAhead(1+int(s.n.w.plan.seed%200), func() {})
+	keys, last := s.pass.Next(1)
 	for i := 0; i < len(keys) && err == nil; i++ {
 		err = s.inventory.SettleListed(to, keys[i])
 	}
@@ -103,7 +104,7 @@ func (s *stock) checkDeferred(key, row []byte) []byte {
 		n.w.fail("I86 deferred", -1, "node %d counts %d deferred rows, and has the entry %q for %q", n.index, s.inventory.Deferred(), entry, owner)
 	}
 	var former, later object.KeyRow
-	if d, _ := s.Deferral(owner); d.Former != nil && former.DecodeRow(d.Former) == nil && later.DecodeRow(row) == nil {
+	if d, _ := s.n.store.Deferral(owner); d.Former != nil && former.DecodeRow(d.Former) == nil && later.DecodeRow(row) == nil {
 		if later.Tombstone.Before(object.MaxOf(former.Version(), former.LatestElement())) {
 			n.w.fail("I86 deferred", -1, "node %d defers %s over %s", n.index, describeRow(false, row), describeRow(false, d.Former))
 		}
@@ -117,6 +118,6 @@ func (s *stock) needsEntry(key, row []byte, at int64) bool {
 		var r object.KeyRow
 		return r.DecodeRow(row) != nil || inventory.ExpiresSoon(at, r.Value.Stamp.HLC)
 	}
-	d, _ := s.Deferral(object.KeyStart(key)) // the store is open
+	d, _ := s.n.store.Deferral(object.KeyStart(key)) // the store is open
 	return d.Row == nil
 }

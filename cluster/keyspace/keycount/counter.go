@@ -76,7 +76,7 @@ func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 	options := make([]inventory.Options, o.View.Ring().Partitions())
 	k := &Counter{o: o, work: make(chan struct{}, 1), deferred: make(chan struct{}, 1)}
 	k.idle.New = func() any { return new(Batch) }
-	each := inventory.Options{Host: host{k}, Latest: latest, StepRows: StepRows, ListedKeys: leastLimit / len(options)}
+	each := inventory.Options{Host: host{k}, Latest: latest, StepRows: StepRows, ListedBytes: listedBytes / len(options)}
 	if empty(object.SpaceCounts) {
 		each.Empty = empty(object.SpaceData)
 	}
@@ -228,11 +228,11 @@ func (h host) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return h.o.Left.Scan(lo, hi, fn)
 }
 
-func (h host) Deferral(key []byte) (object.Deferral, error) {
+func (h host) Deferral(room, key []byte) (object.Deferral, error) {
 	if h.o.Deferrer == nil {
 		return object.Deferral{}, nil
 	}
-	return h.o.Deferrer.Deferral(key)
+	return h.o.Deferrer.Deferral(room, key)
 }
 
 func (h host) Totals(at inventory.Place) inventory.Totals {

@@ -21,11 +21,15 @@ const (
 	// Behind a slow disk, it may have up to leastLimit rows, or one for every limitShare of its keys. A pass then finds several rows in each
 	// stretch of a table that one read fetches, whatever the size of the node.
 	leastLimit = 1 << 16
-	limitShare = 4
+	limitShare = 3
 	// allowanceGrowth is large, because each step of nextAllowance delays some commands.
 	allowanceGrowth = 16
 	// promptPasses is how many passes run at once while the node hurries, and has few deferred rows. Each pass is short then, and mostly waits.
 	promptPasses = 16
+	// listedBytes is the memory for the lists of all partitions' deferred keys.
+	listedBytes = 4 << 20
+	// aheadBytes is the memory for the keys that a round reads from the index in one go. Settling them takes the time of several flushes.
+	aheadBytes = 2 << 20
 	// warmedKeys is how many keys a pass fetches at once, and lockedKeys how many of them it settles under one lock.
 	warmedKeys = 128
 	lockedKeys = 32
@@ -43,7 +47,7 @@ type Deferrer interface {
 	Queues() bool
 	Full() bool
 	Saves(key []byte) bool
-	Deferral(key []byte) (object.Deferral, error)
+	Deferral(room, key []byte) (object.Deferral, error)
 	ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error
 	Met() <-chan []byte
 	Warm(keys [][]byte, yield func()) (reads int)
@@ -133,18 +137,19 @@ func (k *Counter) SettleWrittenLocked(partition int, inv *inventory.Partition, w
 	if !inv.MayHaveDeferred() {
 		return nil
 	}
-	s := k.newSettlement()
+	s := inventory.Settlement{Purge: k.purgeTime()}
 	if err := inv.SettleWritten(&s, ws); err != nil {
 		return err
 	}
 	return k.storeSettlementLocked(partition, &s)
 }
 
-func (k *Counter) newSettlement() (s inventory.Settlement) {
+// purgeTime returns Settlement.Purge.
+func (k *Counter) purgeTime() object.HLC {
 	if k.o.View.Alone() {
-		s.Purge = k.o.View.Clock.Read()
+		return k.o.View.Clock.Read()
 	}
-	return s
+	return 0
 }
 
 // storeSettlementLocked stores a settlement, and may use the reserve of a full disk. Nobody waits for it: after a crash the rows are deferred again.
@@ -178,7 +183,7 @@ func (k *Counter) SettleAllLocked() bool {
 		if inv.Deferred() == 0 {
 			continue
 		}
-		s := k.newSettlement()
+		s := inventory.Settlement{Purge: k.purgeTime()}
 		if inv.SettleAll(&s, warm) != nil || k.storeSettlementLocked(i, &s) != nil {
 			return false
 		}
@@ -198,7 +203,7 @@ func (k *Counter) Settle(ctx context.Context) {
 	for failed := false; ctx.Err() == nil; {
 		var err, damage error
 		d.Round(func() bool {
-			err = k.round(ctx, &damage)
+			damage, err = k.round(ctx)
 			return err == nil
 		})
 		err = errors.Join(err, damage)
@@ -231,23 +236,19 @@ func (k *Counter) awaitRound(ctx context.Context, failed bool) {
 }
 
 // round makes a pass over each partition with deferred rows. A partition that fails does not stop the others. A key whose former row is
-// damaged stays deferred, and keeps the count of that row. Its error is noted in damage, and is no failure.
-func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
+// damaged stays deferred, and keeps the count of that row. Its error is returned as damage, and is no failure.
+func (k *Counter) round(ctx context.Context) (damage, failed error) {
 	var mu sync.Mutex // guards the results
 	var passes errgroup.Group
 	passes.SetLimit(promptPasses)
-	for i := range k.inventories {
-		if !k.o.Counts.Deferred.InSlot(k.o.View.FirstSlot(i)) {
-			continue
-		}
+	for p := range k.beginPasses {
 		passes.Go(func() error {
-			var left error
-			err := k.pass(ctx, i, &left)
+			left, err := k.pass(ctx, p)
 			mu.Lock()
 			defer mu.Unlock()
-			*damage = cmp.Or(*damage, left)
+			damage = cmp.Or(damage, left)
 			if err != nil {
-				failed = fmt.Errorf("partition %d: %w", i, err)
+				failed = fmt.Errorf("partition %d: %w", p.partition, err)
 			}
 			return nil
 		})
@@ -256,7 +257,7 @@ func (k *Counter) round(ctx context.Context, damage *error) (failed error) {
 		}
 	}
 	_ = passes.Wait() // likewise
-	return failed
+	return damage, failed
 }
 
 // hurries reports whether a client waits for a node that is not behind. Commands would outrun a pass that yields to them.
@@ -288,36 +289,73 @@ func (k *Counter) sparesReserve() bool {
 	return k.o.Deferrer.Full() && k.o.Counts.Deferred.Rows() > promptLimit
 }
 
-func (k *Counter) pass(ctx context.Context, partition int, damage *error) error {
-	yield := k.newYield()
-	pass, err := k.beginPass(partition)
-	if pass == nil {
-		return err
+// begunPass is the pass over a partition. Pass is nil if err has prevented it.
+type begunPass struct {
+	*inventory.Pass
+	partition int
+	err       error
+}
+
+// beginPasses yields the passes of a round. The caller must take all of them.
+//
+// It reads the index for many passes together. Each flush that follows such a read also flushes the index's stripe of the write buffer,
+// so steady reads would deepen level 0 much faster than the data does.
+func (k *Counter) beginPasses(take func(begunPass) bool) {
+	for i, yield := 0, k.newYield(); i < len(k.inventories); {
+		var begun []begunPass
+		for room := aheadBytes; room > 0 && i < len(k.inventories); i++ {
+			p := begunPass{partition: i}
+			if p.Pass, p.err = k.beginPass(i); p.Pass != nil {
+				var held int
+				held, p.err = p.ReadAhead(room, yield)
+				room -= held
+			}
+			if p.Pass != nil || p.err != nil {
+				begun = append(begun, p)
+			}
+		}
+		for _, p := range begun {
+			take(p)
+		}
 	}
+}
+
+// pass settles the keys of a pass, and ends it. damage is the error of a key that stays deferred.
+func (k *Counter) pass(ctx context.Context, pass begunPass) (damage, err error) {
+	if pass.Pass == nil {
+		return nil, pass.err
+	}
+	yield, partition := k.newYield(), pass.partition
+	err = pass.err
+	var s inventory.Settlement
 	for last := false; !last && err == nil; {
-		var keys [][]byte
-		if keys, last, err = pass.Next(warmedKeys); err != nil {
+		if _, err = pass.ReadAhead(aheadBytes, yield); err != nil {
 			break
 		}
+		var keys [][]byte
+		keys, last = pass.Next(warmedKeys)
 		reads := k.o.Deferrer.Warm(keys, yield)
 		for more := true; more && err == nil; {
 			n := min(len(keys), lockedKeys)
 			more = n < len(keys)
-			err = k.settleListed(partition, keys[:n], last && !more, damage)
+			err = k.settleListed(partition, &s, keys[:n], last && !more)
 			keys = keys[n:]
 			yield()
 		}
 		err = errors.Join(err, stdx.Sleep(ctx, k.o.Deferrer.Rest(reads, k.backlog())))
 	}
-	if err != nil || *damage != nil {
+	if err != nil || s.Damage != nil {
 		defer k.lock(partition)()
 		pass.Abandon()
 	}
-	return err
+	return s.Damage, err
 }
 
 // beginPass returns nil if the partition gets no pass.
 func (k *Counter) beginPass(partition int) (*inventory.Pass, error) {
+	if !k.o.Counts.Deferred.InSlot(k.o.View.FirstSlot(partition)) {
+		return nil, nil
+	}
 	defer k.lock(partition)()
 	switch inv := k.inventories[partition]; {
 	case inv.Deferred() == 0:
@@ -331,22 +369,22 @@ func (k *Counter) beginPass(partition int) (*inventory.Pass, error) {
 	}
 }
 
-// settleListed settles some keys of a pass. It notes the error of a damaged key in damage.
-func (k *Counter) settleListed(partition int, keys [][]byte, last bool, damage *error) error {
+// settleListed settles some keys of a pass. s is the pass's previous settlement.
+func (k *Counter) settleListed(partition int, s *inventory.Settlement, keys [][]byte, last bool) error {
 	defer k.lock(partition)()
-	inv, s := k.inventories[partition], k.newSettlement()
+	inv := k.inventories[partition]
 	switch {
 	case inv.Scanning():
 		return errScanning
 	case k.sparesReserve():
 		return errFull
 	}
-	if err := inv.SettleListed(&s, keys...); err != nil {
+	s.Reset(k.purgeTime())
+	if err := inv.SettleListed(s, keys...); err != nil {
 		return err
 	}
-	*damage = cmp.Or(*damage, s.Damage)
-	s.Passed = last && *damage == nil
-	return k.storeSettlementLocked(partition, &s)
+	s.Passed = last && s.Damage == nil
+	return k.storeSettlementLocked(partition, s)
 }
 
 // settleMet settles the keys that are read. Their rows are in memory, and a key may enter the row cache only afterwards.

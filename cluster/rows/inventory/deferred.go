@@ -16,11 +16,24 @@ import (
 
 // backlog names the deferred rows that the next pass must settle.
 type backlog struct {
-	added int64    // deferred rows since the last pass began
-	keys  [][]byte // their key rows, unless they are unlisted
+	added int64   // deferred rows since the last pass began
+	list  keyList // their key rows, unless they are unlisted
 	// unlisted says that the next pass must read the index. A scan of the index passes all deleted entries, so it is worth its cost only
 	// for many rows.
 	unlisted bool
+}
+
+// keyList has engine keys of key rows.
+type keyList struct {
+	keys  [][]byte
+	bytes int // of memory, for all keys that were added
+}
+
+// add adds a copy of a key.
+func (l *keyList) add(key []byte) {
+	const overhead = 32
+	l.keys = append(l.keys, bytes.Clone(key))
+	l.bytes += len(key) + overhead
 }
 
 func appendDeferredEntry(dst []byte, first object.Slot, key []byte) []byte {
@@ -64,27 +77,27 @@ func (b *Batch) indexDeferred(key, row []byte, count *rows.Count) {
 func (p *Partition) commitBacklog(b *Batch) {
 	l := &p.backlog
 	l.added += int64(len(b.deferred)) + b.found
-	l.unlisted = l.unlisted || b.found > 0 || len(l.keys)+len(b.deferred) > p.o.ListedKeys
-	if l.unlisted {
-		l.keys = nil
-		return
+	l.unlisted = l.unlisted || b.found > 0
+	for i := 0; i < len(b.deferred) && !l.unlisted; i++ {
+		l.list.add(b.deferred[i])
+		l.unlisted = l.list.bytes > p.o.ListedBytes
 	}
-	for _, key := range b.deferred {
-		l.keys = append(l.keys, bytes.Clone(key))
+	if l.unlisted {
+		l.list = keyList{}
 	}
 }
 
-// Pass walks over the keys that had deferred rows at its beginning. A partition has one pass at a time.
+// Pass walks over the keys that had deferred rows at its beginning. A partition has one pass at a time. Only Abandon needs the lock.
 type Pass struct {
-	p    *Partition
-	keys [][]byte // that are left, if the pass reads no index
-	from []byte   // in the index; nil if the pass reads none
+	p     *Partition
+	ahead keyList // that Next returns
+	from  []byte  // where the further keys begin in the index; nil if there are none
 }
 
 // BeginPass begins a pass. The driver must end it with a Change that has Passed set, or with Abandon.
 func (p *Partition) BeginPass() *Pass {
-	pass := &Pass{p: p, keys: p.backlog.keys}
-	slices.SortFunc(pass.keys, bytes.Compare)
+	pass := &Pass{p: p, ahead: p.backlog.list}
+	slices.SortFunc(pass.ahead.keys, bytes.Compare)
 	if p.backlog.unlisted {
 		pass.from = appendDeferredEntry(nil, p.o.First, nil)
 	}
@@ -92,31 +105,56 @@ func (p *Partition) BeginPass() *Pass {
 	return pass
 }
 
-// Next returns the engine keys of up to so many key rows, in ascending order, and whether they are the last. It needs no lock.
-func (s *Pass) Next(most int) (keys [][]byte, last bool, err error) {
-	if s.from == nil {
-		n := min(most, len(s.keys))
-		keys, s.keys = s.keys[:n], s.keys[n:]
-		return keys, len(s.keys) == 0, nil
+// Next returns up to so many of the keys that ReadAhead has provided, in ascending order, and whether they are the last of the pass.
+func (s *Pass) Next(most int) (keys [][]byte, last bool) {
+	n := min(most, len(s.ahead.keys))
+	keys, s.ahead.keys = s.ahead.keys[:n], s.ahead.keys[n:]
+	return keys, len(s.ahead.keys) == 0 && s.from == nil
+}
+
+// ReadAhead provides keys for Next, unless some are left. It reads the index until the keys take about so many bytes, and calls yield
+// between its scans. It returns the memory that the keys take.
+func (s *Pass) ReadAhead(most int, yield func()) (held int, err error) {
+	// scanBytes limits the keys of one scan, which cannot yield.
+	const scanBytes = 64 << 10
+	if len(s.ahead.keys) > 0 {
+		return s.ahead.bytes, nil
 	}
-	o := &s.p.o
+	s.ahead = keyList{}
+	for s.from != nil && s.ahead.bytes < most {
+		if err := s.scan(min(s.ahead.bytes+scanBytes, most)); err != nil {
+			return 0, err
+		}
+		yield()
+	}
+	return s.ahead.bytes, nil
+}
+
+// scan adds keys of the index until the pass holds so many bytes.
+func (s *Pass) scan(most int) error {
+	o, l := &s.p.o, &s.ahead
 	var bad error
-	err = o.Host.Scan(s.from, append(object.AppendSideKey(nil, object.SpaceExpiry, o.First), kindDeferred+1), func(entry, _ []byte) bool {
+	err := o.Host.Scan(s.from, append(object.AppendSideKey(nil, object.SpaceExpiry, o.First), kindDeferred+1), func(entry, _ []byte) bool {
 		if !object.IsKeyRow(entry[kindLen:]) {
 			bad = errRow
 			return false
 		}
-		keys = append(keys, bytes.Clone(entry[kindLen:]))
-		return len(keys) < most
+		l.add(entry[kindLen:])
+		return l.bytes < most
 	})
-	if len(keys) > 0 {
-		s.from = append(appendDeferredEntry(s.from[:0], o.First, keys[len(keys)-1]), 0)
+	switch err = errors.Join(err, bad); {
+	case err != nil:
+		return err
+	case l.bytes < most:
+		s.from = nil
+	default:
+		s.from = append(appendDeferredEntry(s.from[:0], o.First, l.keys[len(l.keys)-1]), 0)
 	}
-	return keys, len(keys) < most, errors.Join(err, bad)
+	return nil
 }
 
 // Abandon ends a pass that has not settled all its keys.
-func (s *Pass) Abandon() { s.p.backlog.keys, s.p.backlog.unlisted = nil, true }
+func (s *Pass) Abandon() { s.p.backlog.list, s.p.backlog.unlisted = keyList{}, true }
 
 // Settlement is the change that settles some deferred rows.
 type Settlement struct {
@@ -129,8 +167,19 @@ type Settlement struct {
 	Damage error
 
 	keys map[string]bool
+	rows []byte // of Writes
+	room []byte // empty; for the rows that one key has in the store
 	// precedes says that the Host's tombstones include a Change that follows the settlement, and may never be stored.
 	precedes bool
+}
+
+// Reset begins the next settlement of a pass. It keeps the memory, and Damage.
+func (s *Settlement) Reset(purge object.HLC) {
+	clear(s.keys)
+	s.Change = Change{Writes: s.Writes[:0], Counts: s.Counts[:0]}
+	s.Purge = purge
+	s.DropsElements = false
+	s.rows = s.rows[:0]
 }
 
 // SettleWritten adds the deferred rows of the key rows that a batch writes. The settlement must be stored before that batch is prepared.
@@ -165,12 +214,11 @@ func (p *Partition) SettleListed(s *Settlement, keys ...[]byte) error {
 // SettleAll adds all deferred rows, apart from any Pass. warm is called with their key rows first. REQUIRES: they are few.
 func (p *Partition) SettleAll(s *Settlement, warm func(keys [][]byte)) error {
 	all := Pass{p: p, from: appendDeferredEntry(nil, p.o.First, nil)}
-	keys, _, err := all.Next(math.MaxInt)
-	if err != nil {
+	if err := all.scan(math.MaxInt); err != nil {
 		return err
 	}
-	warm(keys)
-	return p.SettleListed(s, keys...)
+	warm(all.ahead.keys)
+	return p.SettleListed(s, all.ahead.keys...)
 }
 
 // Settle adds the deferred row of a key row, and reports whether it has one. An error leaves s as it was.
@@ -178,7 +226,7 @@ func (p *Partition) Settle(s *Settlement, key []byte) (found bool, err error) {
 	if s.keys[string(key)] {
 		return true, nil
 	}
-	d, err := p.o.Host.Deferral(key)
+	d, err := p.o.Host.Deferral(s.room, key)
 	at := placeOf(key)
 	tombstone := p.o.Host.Tombstone(at)
 	if err == nil && d.Row != nil && s.precedes {
@@ -205,10 +253,14 @@ func StoredTombstone(r rows.Reader, first object.Slot, db uint8) (object.Stamp, 
 
 func (s *Settlement) add(key []byte, d *object.Deferral, tombstone object.Stamp) error {
 	was, now := object.KeyState{Database: tombstone}, object.KeyState{Database: tombstone}
-	row, err := d.Resolve(nil)
-	if err == nil {
-		err = now.Row.DecodeRow(row)
+	all, err := d.Resolve(s.rows)
+	if err != nil {
+		return err
 	}
+	row := slices.Clip(all[len(s.rows):])
+	s.rows = all
+	s.room = slices.Grow(s.room, len(d.Row)+len(d.Former))
+	err = now.Row.DecodeRow(row)
 	if err == nil && d.Former != nil {
 		err = was.Row.DecodeRow(d.Former)
 	}

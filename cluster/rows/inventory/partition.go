@@ -13,8 +13,8 @@ import (
 type Host interface {
 	// Reader's Scan shows deferred rows as they are stored.
 	rows.Reader
-	// Deferral returns the deferred row of a key row, with the former row.
-	Deferral(key []byte) (object.Deferral, error)
+	// Deferral returns the deferred row of a key row, with the former row. The rows may use the capacity of room, which is empty.
+	Deferral(room, key []byte) (object.Deferral, error)
 	// Totals returns the latest Update of a place that Open or a committed Batch had.
 	Totals(Place) Totals
 	// Tombstone returns the tombstone of a place's database. It includes the Change that is being prepared.
@@ -29,8 +29,8 @@ type Options struct {
 	Latest object.HLC
 	// StepRows limits the rows that one step reads.
 	StepRows int
-	// ListedKeys limits the keys with deferred rows that are listed in memory.
-	ListedKeys int
+	// ListedBytes limits the memory for the list of keys with deferred rows.
+	ListedBytes int
 	// Empty says that the store has no data rows.
 	Empty bool
 }

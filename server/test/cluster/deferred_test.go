@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/keyspace"
+	"github.com/rondokv/rondo/cluster/keyspace/keycount"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/resp"
@@ -116,6 +118,7 @@ type busyDisk struct {
 	full    *atomic.Bool  // may be nil
 	damaged string        // the name of a key
 	reads   *atomic.Int64 // of key rows; may be nil
+	index   *indexReads   // may be nil; only for one node
 }
 
 // startWithBusyDisks starts a cluster that defers all overwrites, and settles none of them before release is called.
@@ -126,6 +129,9 @@ func startWithBusyDisks(t *testing.T, nodes int, disk busyDisk) (w *servertest.C
 	}
 	w = servertest.StartCluster(t, servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, Stores: stores, ChangeNode: func(o *cluster.Options) {
 		o.Deferrer = &memstore.Deferrer{Store: stores[o.ID-1], Gate: gate, Fast: disk.fast, Reserve: disk.full, Damaged: disk.damaged}
+		if disk.index != nil {
+			disk.index.Deferrer, o.Deferrer = o.Deferrer, disk.index
+		}
 		if disk.reads != nil {
 			o.Store = keyReads{o.Store, disk.reads}
 		}
@@ -240,6 +246,53 @@ func TestDeferredWritesAreLimited(t *testing.T) {
 			client.Want(fmt.Sprint(":", c.limit+100), "DBSIZE")
 		})
 	}
+}
+
+// indexReads records how many bytes of keys are scanned between two steps of settling.
+type indexReads struct {
+	keycount.Deferrer
+
+	mu     sync.Mutex
+	bytes  int // since the last step
+	bursts []int
+}
+
+func (r *indexReads) ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error {
+	return r.Deferrer.ScanStored(lo, hi, func(key, row []byte) bool {
+		r.mu.Lock()
+		r.bytes += len(key)
+		r.mu.Unlock()
+		return fn(key, row)
+	})
+}
+
+func (r *indexReads) Warm([][]byte, func()) (reads int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.bytes > 0 {
+		r.bursts = append(r.bursts, r.bytes)
+		r.bytes = 0
+	}
+	return 0
+}
+
+func TestSettlingReadsItsIndexSeldomAndInLimitedMemory(t *testing.T) {
+	servertest.RunVirtual(t, "9 MB of keys", func(t *testing.T) {
+		const keys = 9000
+		var index indexReads
+		w, release := startWithBusyDisks(t, 1, busyDisk{index: &index})
+		c := w.Dial(0)
+		for i := range keys {
+			c.Want("OK", "SET", fmt.Sprintf("%01000d", i), "v")
+		}
+		release()
+		c.Want(fmt.Sprint(":", keys), "DBSIZE")
+		index.mu.Lock()
+		defer index.mu.Unlock()
+		if n := len(index.bursts); n == 0 || n > 12 || slices.Max(index.bursts) > 2<<20 {
+			t.Errorf("the index was read in bursts of %v bytes, want a few of up to 2 MB", index.bursts)
+		}
+	})
 }
 
 func TestAtomicDBSizeSettlesDeferredWrites(t *testing.T) {
