@@ -44,22 +44,22 @@ func (d *deferredRows) announce(ws []object.Write) {
 	}
 }
 
-// deferral reads a key's deferred row, and the former row if there is a deferred row. It fills no cache. The rows use the capacity of room,
+// deferral reads a key's deferred row, and the former row if there is a deferred row. It fills no cache. The rows use the capacity of buf,
 // which is empty.
-func (s *Store) deferral(room, key []byte) (d object.Deferral, err error) {
+func (s *Store) deferral(buf, key []byte) (d object.Deferral, err error) {
 	at := s.deferred.keyOf(key)
 	if at == nil {
 		return d, nil
 	}
-	if d.Row, _, err = s.read(room, at); d.Row == nil {
+	if d.Row, _, err = s.read(buf, at); d.Row == nil {
 		return d, err
 	}
-	room = d.Row[len(d.Row):]
-	if head := s.stringHead(room, key); head != nil {
+	buf = d.Row[len(d.Row):]
+	if head := s.stringHead(buf, key); head != nil {
 		d.Former, d.StringRow = object.CutHead(head)
 		return d, nil
 	}
-	d.Former, _, err = s.read(room, key)
+	d.Former, _, err = s.read(buf, key)
 	d.StringRow = object.PeekDetached(d.Former) != 0
 	return d, err
 }
@@ -123,10 +123,10 @@ func (d Deferrer) Saves(key []byte) bool {
 }
 
 // Deferral returns a key's deferred row with its former row. It is called like Get, and also reads the rows of lost spans.
-// The rows use the capacity of room, which is empty.
-func (d Deferrer) Deferral(room, key []byte) (object.Deferral, error) {
+// The rows use the capacity of buf, which is empty.
+func (d Deferrer) Deferral(buf, key []byte) (object.Deferral, error) {
 	if s := d.Store; s.cache == nil || !s.cache.Has(key) {
-		return s.deferral(room, key)
+		return s.deferral(buf, key)
 	}
 	return object.Deferral{}, nil
 }

@@ -104,13 +104,13 @@ func (l *runtimeLimit) adjust() {
 	}
 }
 
-// The garbage that may accumulate between two collections at least: a sixteenth of memory.limit, from garbageStep to usualGarbage.
-// It is leastGarbage if only that keeps the process within memory.limit. Each collection delays the commands of a small node.
-const usualGarbage, garbageStep, leastGarbage = 12 << 20, 4 << 20, 2 << 20
+// A node that is short of memory may still use its margin below memory.limit for garbage, because each collection delays its commands.
+// It uses from garbageStep to mostGarbage, or leastGarbage if only that keeps the process within memory.limit.
+const mostGarbage, garbageStep, leastGarbage = 12 << 20, 4 << 20, 2 << 20
 
 // floor returns the lowest useful limit. Without room for garbage each allocation starts a collection, even in an idle node.
 func (l *runtimeLimit) floor(need, outside int64) int64 {
-	garbage := min(max(l.whole-sizing.Usable(l.whole), garbageStep), usualGarbage)
+	garbage := min(max(l.whole-sizing.Usable(l.whole), garbageStep), mostGarbage)
 	usual, room := ((need+garbage)/garbageStep+1)*garbageStep, l.whole-outside
 	if need+leastGarbage > room {
 		return usual // more collections would not keep the limit either

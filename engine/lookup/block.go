@@ -68,7 +68,7 @@ func (r *blockReader) search(f *file, h block.Handle, key []byte) (v version, ha
 }
 
 // holds reports whether a block is the one that was searched last. A string row is read right after its key row, and settling reads
-// neighbouring keys.
+// neighbouring keys. Other reads ask the page cache again, because its answers tell whether the store is cold.
 func (r *blockReader) holds(f *file, h block.Handle) bool { return r.file == f && r.offset == h.Offset }
 
 // searchAgain is search for the block that the reader holds.

@@ -65,7 +65,7 @@ func (t *Tables) Lacks(key []byte) bool {
 		return false
 	}
 	k := newWanted(key)
-	if v.oldestMayHave(k) {
+	if v.bottomMayHave(k) {
 		v.readers.RUnlock()
 		return false
 	}

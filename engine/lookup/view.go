@@ -100,8 +100,8 @@ func newWanted(key []byte) wanted { return wanted{newSearchKey(key), filterHash(
 // usualRuns is how many runs a tree has at most while compactions keep up.
 const usualRuns = 40
 
-// oldestMayHave reports whether the lowest level may have a key. That level has most keys, so the other runs need no look then.
-func (v *view) oldestMayHave(k wanted) bool {
+// bottomMayHave reports whether the bottom level may have a key. That level has most keys, so this question often replaces a search of all runs.
+func (v *view) bottomMayHave(k wanted) bool {
 	if len(v.runs) == 0 {
 		return false
 	}

@@ -61,11 +61,14 @@ func (d *Deferrer) Full() bool { return d.Reserve != nil && d.Reserve.Load() }
 // Saves returns true.
 func (*Deferrer) Saves([]byte) bool { return true }
 
-// Deferral is Store.Deferral.
-func (d *Deferrer) Deferral(_, key []byte) (object.Deferral, error) {
+// Deferral is Store.Deferral, but reads into buf as a real store does.
+func (d *Deferrer) Deferral(buf, key []byte) (object.Deferral, error) {
 	d.Store.mu.Lock()
 	defer d.Store.mu.Unlock()
 	found, err := d.Store.s.Deferral(key)
+	if found.Row != nil {
+		found.Row = append(buf, found.Row...)
+	}
 	if k, _ := object.ParseRowKey(key); found.Row != nil && d.Damaged != "" && string(k.Ref.Name) == d.Damaged {
 		return found, object.ErrCorrupt
 	}

@@ -228,11 +228,11 @@ func (h host) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return h.o.Left.Scan(lo, hi, fn)
 }
 
-func (h host) Deferral(room, key []byte) (object.Deferral, error) {
+func (h host) Deferral(buf, key []byte) (object.Deferral, error) {
 	if h.o.Deferrer == nil {
 		return object.Deferral{}, nil
 	}
-	return h.o.Deferrer.Deferral(room, key)
+	return h.o.Deferrer.Deferral(buf, key)
 }
 
 func (h host) Totals(at inventory.Place) inventory.Totals {

@@ -47,7 +47,7 @@ type Deferrer interface {
 	Queues() bool
 	Full() bool
 	Saves(key []byte) bool
-	Deferral(room, key []byte) (object.Deferral, error)
+	Deferral(buf, key []byte) (object.Deferral, error)
 	ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error
 	Met() <-chan []byte
 	Warm(keys [][]byte, yield func()) (reads int)
@@ -144,7 +144,7 @@ func (k *Counter) SettleWrittenLocked(partition int, inv *inventory.Partition, w
 	return k.storeSettlementLocked(partition, &s)
 }
 
-// purgeTime returns Settlement.Purge.
+// purgeTime returns the time up to which a deleted key leaves no row. It is 0 in a cluster.
 func (k *Counter) purgeTime() object.HLC {
 	if k.o.View.Alone() {
 		return k.o.View.Clock.Read()
@@ -238,10 +238,24 @@ func (k *Counter) awaitRound(ctx context.Context, failed bool) {
 // round makes a pass over each partition with deferred rows. A partition that fails does not stop the others. A key whose former row is
 // damaged stays deferred, and keeps the count of that row. Its error is returned as damage, and is no failure.
 func (k *Counter) round(ctx context.Context) (damage, failed error) {
+	for next := 0; next < len(k.inventories); {
+		if ctx.Err() != nil {
+			return damage, ctx.Err()
+		}
+		var begun []begunPass
+		begun, next = k.beginPasses(next)
+		left, err := k.runPasses(ctx, begun)
+		damage, failed = cmp.Or(damage, left), cmp.Or(failed, err)
+	}
+	return damage, failed
+}
+
+// runPasses ends some passes of a round.
+func (k *Counter) runPasses(ctx context.Context, begun []begunPass) (damage, failed error) {
 	var mu sync.Mutex // guards the results
 	var passes errgroup.Group
 	passes.SetLimit(promptPasses)
-	for p := range k.beginPasses {
+	for _, p := range begun {
 		passes.Go(func() error {
 			left, err := k.pass(ctx, p)
 			mu.Lock()
@@ -296,28 +310,25 @@ type begunPass struct {
 	err       error
 }
 
-// beginPasses yields the passes of a round. The caller must take all of them.
+// beginPasses begins the passes of the partitions from first on, until their keys take aheadBytes. It returns the next partition.
 //
-// It reads the index for many passes together. Each flush that follows such a read also flushes the index's stripe of the write buffer,
-// so steady reads would deepen level 0 much faster than the data does.
-func (k *Counter) beginPasses(take func(begunPass) bool) {
-	for i, yield := 0, k.newYield(); i < len(k.inventories); {
-		var begun []begunPass
-		for room := aheadBytes; room > 0 && i < len(k.inventories); i++ {
-			p := begunPass{partition: i}
-			if p.Pass, p.err = k.beginPass(i); p.Pass != nil {
-				var held int
-				held, p.err = p.ReadAhead(room, yield)
-				room -= held
-			}
-			if p.Pass != nil || p.err != nil {
-				begun = append(begun, p)
-			}
+// Each flush that follows a read of the index also flushes the index's stripe of the write buffer. So steady reads would deepen level 0
+// much faster than the data does.
+func (k *Counter) beginPasses(first int) (begun []begunPass, next int) {
+	yield, left := k.newYield(), aheadBytes
+	for next = first; left > 0 && next < len(k.inventories); next++ {
+		p := begunPass{partition: next}
+		p.Pass, p.err = k.beginPass(next)
+		if p.Pass != nil {
+			var held int
+			held, p.err = p.ReadAhead(left, yield)
+			left -= held
 		}
-		for _, p := range begun {
-			take(p)
+		if p.Pass != nil || p.err != nil {
+			begun = append(begun, p)
 		}
 	}
+	return begun, next
 }
 
 // pass settles the keys of a pass, and ends it. damage is the error of a key that stays deferred.
@@ -369,7 +380,7 @@ func (k *Counter) beginPass(partition int) (*inventory.Pass, error) {
 	}
 }
 
-// settleListed settles some keys of a pass. s is the pass's previous settlement.
+// settleListed settles some keys of a pass. It resets s, and reuses its memory.
 func (k *Counter) settleListed(partition int, s *inventory.Settlement, keys [][]byte, last bool) error {
 	defer k.lock(partition)()
 	inv := k.inventories[partition]

@@ -168,7 +168,8 @@ type Settlement struct {
 
 	keys map[string]bool
 	rows []byte // of Writes
-	room []byte // empty; for the rows that one key has in the store
+	buf  []byte // empty; for the rows that one key has in the store
+	need int    // bytes, of those rows of the previous key
 	// precedes says that the Host's tombstones include a Change that follows the settlement, and may never be stored.
 	precedes bool
 }
@@ -221,12 +222,14 @@ func (p *Partition) SettleAll(s *Settlement, warm func(keys [][]byte)) error {
 	return p.SettleListed(s, all.ahead.keys...)
 }
 
-// Settle adds the deferred row of a key row, and reports whether it has one. An error leaves s as it was.
+// Settle adds the deferred row of a key row, and reports whether it has one. An error adds nothing.
 func (p *Partition) Settle(s *Settlement, key []byte) (found bool, err error) {
 	if s.keys[string(key)] {
 		return true, nil
 	}
-	d, err := p.o.Host.Deferral(s.room, key)
+	s.buf = slices.Grow(s.buf, s.need)
+	d, err := p.o.Host.Deferral(s.buf, key)
+	s.need = len(d.Row) + len(d.Former)
 	at := placeOf(key)
 	tombstone := p.o.Host.Tombstone(at)
 	if err == nil && d.Row != nil && s.precedes {
@@ -259,7 +262,6 @@ func (s *Settlement) add(key []byte, d *object.Deferral, tombstone object.Stamp)
 	}
 	row := slices.Clip(all[len(s.rows):])
 	s.rows = all
-	s.room = slices.Grow(s.room, len(d.Row)+len(d.Former))
 	err = now.Row.DecodeRow(row)
 	if err == nil && d.Former != nil {
 		err = was.Row.DecodeRow(d.Former)

@@ -13,8 +13,8 @@ import (
 type Host interface {
 	// Reader's Scan shows deferred rows as they are stored.
 	rows.Reader
-	// Deferral returns the deferred row of a key row, with the former row. The rows may use the capacity of room, which is empty.
-	Deferral(room, key []byte) (object.Deferral, error)
+	// Deferral returns the deferred row of a key row, with the former row. The rows may use the capacity of buf, which is empty.
+	Deferral(buf, key []byte) (object.Deferral, error)
 	// Totals returns the latest Update of a place that Open or a committed Batch had.
 	Totals(Place) Totals
 	// Tombstone returns the tombstone of a place's database. It includes the Change that is being prepared.
