@@ -72,6 +72,8 @@ const (
 )
 
 // idleChunks has the chunks of finished tables.
+//
+//lint:global Pebble takes a Filter as a plain value, and a chunk carries no state
 var idleChunks = sync.Pool{New: func() any { return new([chunkHashes]uint64) }}
 
 // AddKey implements pebble.FilterWriter.
