@@ -376,6 +376,9 @@ func (pm *permission) receiveAnswer(now timing.Time, from object.NodeID, m *wire
 		pm.wakeWaiting()
 	default:
 		pm.missing = slices.DeleteFunc(pm.missing, func(m missing) bool { return m.node == from })
+		if !pm.Lacks() {
+			pm.txns.EndBackoff()
+		}
 		pm.awaitRest()
 	}
 }

@@ -55,6 +55,7 @@ import (
 //	round a [spread]            a conducts a round to its end, or until a stage begins: see story_round_test.go
 //	epoch b 2                   b switches to a later epoch with the same lists
 //	unasked                     a and b cannot ask each other for permission: each that takes itself for the primary sets a fence
+//	unlucky a                   the random pauses of a before a ballot are nearly the longest
 //	quiet, loud                 steps are not told, or are
 //	rows k, hints, stats b      what is stored; what b counted
 //	expect #1 TEXT              the answer begins so; "pending" for none
@@ -177,6 +178,8 @@ func (s *stage) onNode(word string, a *actor, f []string) error {
 		return a.onRegister(word)
 	case "sick", "recovering", "healthy":
 		a.sickness = map[string]sickness.State{"sick": sickness.DiskFull, "recovering": sickness.CatchingUp}[word]
+	case "unlucky":
+		a.random = uint64(timing.Millisecond * 1279 / 10)
 	case "late":
 		a.sickness = sickness.Late
 		for _, other := range s.nodes {

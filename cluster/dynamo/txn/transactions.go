@@ -182,6 +182,14 @@ func (tx *Transactions) CheckBallot(now timing.Time) { tx.leader.outranked(now, 
 // EndBallot gives up this node's ballot, if it has one. If err is not nil, the store has refused a batch.
 func (tx *Transactions) EndBallot(now timing.Time, err error) { tx.leader.end(now, err) }
 
+// EndBackoff is called when the last missing permission has arrived. The other owners have ended their writes and now wait for this node, so a
+// pause before its next ballot would stall them all. tx may be nil.
+func (tx *Transactions) EndBackoff() {
+	if tx != nil {
+		tx.leader.retryAt = 0
+	}
+}
+
 // ballotEnded implements follower. A transaction begins again, unless owners may have its entry.
 func (tx *Transactions) ballotEnded(p *register.Proposer, err error) {
 	ops := tx.ops

@@ -148,8 +148,8 @@ func (tx *Transactions) isPaused(op *inflight.Op) bool {
 }
 
 // blocksPermission reports whether an operation must leave the queue, because another owner waits for this node's writes to end. The operation
-// may be waiting for a transaction over several slots, whose next step cannot begin until that owner has the permission. A pause waits for
-// such transactions too.
+// may be waiting for a transaction over several slots or for a home's batch, whose next step cannot begin until that owner has the permission.
+// A pause waits for such transactions too.
 func (tx *Transactions) blocksPermission(op *inflight.Op) bool {
 	switch {
 	case !tx.permission.Defers():
@@ -157,7 +157,7 @@ func (tx *Transactions) blocksPermission(op *inflight.Op) bool {
 	case tx.isPaused(op):
 		return tx.Place.NeedsPermission(op.Req)
 	}
-	return len(tx.lender.all) > 0 && !tx.queue.Free(stateOf(op).ticket.Keys)
+	return !tx.queue.Free(stateOf(op).ticket.Keys)
 }
 
 // awaitSearch answers a try once the search for its receipt has ended without letting it run.
