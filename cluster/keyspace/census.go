@@ -131,18 +131,7 @@ func (c *census) tryRound() error {
 	if err != nil {
 		return err
 	}
-	asked := map[object.NodeID][]*ballot{}
-	for _, b := range c.ballots {
-		failed, _ := c.failed(b.voters)
-		b.answered = 0
-		eligible := b.voters.eligible(failed)
-		for i, id := range b.voters.ids {
-			if eligible.has(i) {
-				asked[object.NodeID(id)] = append(asked[object.NodeID(id)], b)
-			}
-		}
-	}
-	self := c.electorate.self
+	asked, self := c.reopen(), c.electorate.self
 	for node, ballots := range asked {
 		if node != self {
 			c.ask(node, ballots)
@@ -158,6 +147,27 @@ func (c *census) tryRound() error {
 		}
 	}
 	return nil
+}
+
+// reopen forgets who has answered the ballots, and returns the ballots to ask of each node.
+func (c *census) reopen() map[object.NodeID][]*ballot {
+	asked := map[object.NodeID][]*ballot{}
+	share := len(c.ballots) * c.electorate.Replicas() / len(c.electorate.Members())
+	for _, b := range c.ballots {
+		failed, _ := c.failed(b.voters)
+		b.answered = 0
+		eligible := b.voters.eligible(failed)
+		for i, id := range b.voters.ids {
+			if node := object.NodeID(id); eligible.has(i) {
+				ballots := asked[node]
+				if ballots == nil {
+					ballots = make([]*ballot, 0, share)
+				}
+				asked[node] = append(ballots, b)
+			}
+		}
+	}
+	return asked
 }
 
 // followRing begins the open ballots again if the ring has changed, because replicas refuse the old epoch.

@@ -10,10 +10,10 @@ import (
 
 // comparison is a range of cursors in one partition, with the pages of enough replicas for the level.
 type comparison struct {
-	voters      *voters
-	present     replicaSet
-	pages       []*page // by position on the preference list; nil unless present
-	first, last uint64
+	voters  *voters
+	present replicaSet
+	pages   []*page // by position on the preference list; nil unless present
+	last    uint64  // the range begins at the cursor of the walk
 }
 
 // sighting is a key in the page of one replica.
@@ -33,8 +33,10 @@ func (c *comparison) judge() (keys, disputed []*Listed) {
 		if p == nil {
 			continue
 		}
-		j, _ := slices.BinarySearchFunc(p.keys, c.first, func(k Listed, at uint64) int { return cmp.Compare(k.at, at) })
-		for ; j < len(p.keys) && p.keys[j].at <= c.last; j++ {
+		for j := range p.keys {
+			if p.keys[j].at > c.last {
+				break
+			}
 			all = append(all, sighting{&p.keys[j], 1 << i})
 		}
 	}

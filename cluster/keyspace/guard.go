@@ -52,21 +52,21 @@ func (g guard) awaitTransactions(registers Registers, slots []uint64) (unsure ma
 	if g.began == 0 || registers == nil {
 		return nil
 	}
-	unsure = map[uint64]bool{}
-	awaited := make([][]object.Stamp, len(slots))
-	for i, slot := range slots {
-		var missed bool
-		awaited[i], missed = registers.OpenEntries(object.Slot(slot), g.began)
-		if missed {
+	unsure, awaited := map[uint64]bool{}, map[uint64][]object.Stamp{}
+	for _, slot := range slots {
+		switch open, missed := registers.OpenEntries(object.Slot(slot), g.began); {
+		case missed:
 			unsure[slot] = true
+		case len(open) > 0:
+			awaited[slot] = open
 		}
 	}
 	deadline := time.Now().Add(transactionWait)
-	for i, slot := range slots {
-		for len(awaited[i]) > 0 && !unsure[slot] {
+	for slot, left := range awaited {
+		for len(left) > 0 && !unsure[slot] {
 			open, missed := registers.OpenEntries(object.Slot(slot), g.began)
-			awaited[i] = slices.DeleteFunc(awaited[i], func(s object.Stamp) bool { return !slices.Contains(open, s) })
-			switch waits := len(awaited[i]) > 0; {
+			left = slices.DeleteFunc(left, func(s object.Stamp) bool { return !slices.Contains(open, s) })
+			switch waits := len(left) > 0; {
 			case missed, waits && time.Now().After(deadline):
 				unsure[slot] = true
 			case waits:

@@ -63,8 +63,9 @@ const (
 
 // readPage reads this node's page. Expired keys are in it as TypeNone, since another replica may know that their expiry was removed.
 func (k *Keyspace) readPage(x extent, g guard) (*page, error) {
-	var partitions []uint64
-	for slot, v := x.cursor>>object.HashBits, (view{Ring: k.o.Ring()}); slot < x.end; slot = x.stepEnd(v, slot) {
+	v, first := view{Ring: k.o.Ring()}, x.cursor>>object.HashBits
+	partitions := make([]uint64, 0, (max(x.end, first)-first)/uint64(v.SlotsPerPartition())+1)
+	for slot := first; slot < x.end; slot = x.stepEnd(v, slot) {
 		if !x.gaps.has(slot) {
 			partitions = append(partitions, slot)
 		}

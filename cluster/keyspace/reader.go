@@ -89,7 +89,7 @@ func (r Reader) scan(covers coverage, x extent, ahead *readAhead, fn func(name [
 		if !r.retries(err, began) {
 			return 0, err
 		}
-		clear(w.pages) // they may begin after the cursor
+		*w.pages = nil // they may begin after the cursor
 	}
 }
 
@@ -128,7 +128,7 @@ func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 		return r.keys.o.Counts.Keys(db), nil
 	}
 	v, covers := r.keys.view(), r.coverageOf(scope)
-	var partitions []slotRange
+	partitions := make([]slotRange, 0, v.Partitions())
 	for first, size := uint64(0), uint64(v.SlotsPerPartition()); first < object.SlotCount; first += size {
 		if covers(v, first) {
 			partitions = append(partitions, slotRange{first, first + size})

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
@@ -33,8 +34,15 @@ type rangeState struct {
 	state
 }
 
+const (
+	rangeLen = 4 // bytes of an encoded slotRange
+	// usualStateLen is about how many bytes an encoded rangeState takes.
+	usualStateLen = 16
+)
+
 func (q inquiry) encode() []byte {
 	b := binary.BigEndian.AppendUint64(q.guard.append([]byte{q.db}), q.position)
+	b = slices.Grow(b, rangeLen*len(q.ranges))
 	for _, s := range q.ranges {
 		b = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(b, uint16(s.first)), uint16(s.end))
 	}
@@ -93,6 +101,7 @@ func (k *Keyspace) answerCensus(_ object.NodeID, body []byte) ([]byte, error) {
 	in := codec.NewReader(body, ask.ErrMalformed)
 	q := inquiry{db: in.Uint8(), guard: readGuard(&in), position: in.Uint64()}
 	in.Require(q.db < object.DBCount)
+	q.ranges = make([]slotRange, 0, in.Len()/rangeLen)
 	for before := uint64(0); in.Len() > 0; {
 		s := slotRange{uint64(in.Uint16()), uint64(in.Uint16())}
 		in.Require(before <= s.first && s.first < s.end && s.end <= object.SlotCount)
@@ -103,6 +112,7 @@ func (k *Keyspace) answerCensus(_ object.NodeID, body []byte) ([]byte, error) {
 	}
 	r := k.report(q)
 	out := binary.BigEndian.AppendUint64([]byte{r.status}, r.position)
+	out = slices.Grow(out, usualStateLen*len(r.states))
 	for _, s := range r.states {
 		out = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(out, uint64(s.index)), uint64(s.keys)), s.digest)
 	}
@@ -112,7 +122,7 @@ func (k *Keyspace) answerCensus(_ object.NodeID, body []byte) ([]byte, error) {
 // decodeReport decodes an answer to ask.Census.
 func (q inquiry) decodeReport(answer []byte) (report, error) {
 	in := codec.NewReader(answer, ask.ErrMalformed)
-	r := report{status: in.Uint8(), position: in.Uint64()}
+	r := report{status: in.Uint8(), position: in.Uint64(), states: make([]rangeState, 0, len(q.ranges))}
 	for in.Len() > 0 {
 		index := int(in.Uvarint(uint64(len(q.ranges) - 1)))
 		r.states = append(r.states, rangeState{index, state{int64(in.Uvarint(math.MaxInt64)), in.Uvarint(math.MaxUint64)}})

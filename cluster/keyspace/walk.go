@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"errors"
-	"maps"
 	"math"
 	"math/bits"
 	"slices"
@@ -29,9 +28,10 @@ type walk struct {
 	effort     int    // dead rows that may still be read
 
 	poll   *ask.Poll
-	pages  map[object.NodeID]*page
+	pages  *pages
 	ahead  *readAhead // nil unless another walk follows
-	copies int        // how many pages the latest comparison had
+	latest comparison
+	copies int // how many pages the latest comparison had
 
 	wide      bool            // all replicas are asked, because some have differed or were slow
 	impatient bool            // only the replicas that the level needs are waited for
@@ -42,22 +42,50 @@ type walk struct {
 type readAhead struct {
 	count int        // of each page
 	ring  *ring.Ring // under which the pages were read
-	pages map[object.NodeID]*page
+	pages pages
+}
+
+// pages are the latest pages of some nodes. A walk looks at them for each partition, and a map takes longer.
+type pages []nodePage
+
+type nodePage struct {
+	node object.NodeID
+	*page
+}
+
+func (ps pages) of(node object.NodeID) *page {
+	for _, p := range ps {
+		if p.node == node {
+			return p.page
+		}
+	}
+	return nil
+}
+
+func (ps *pages) set(node object.NodeID, p *page) {
+	*ps = append(slices.DeleteFunc(*ps, func(old nodePage) bool { return old.node == node }), nodePage{node, p})
+}
+
+// dropBefore drops the keys before a cursor.
+func (p *page) dropBefore(cursor uint64) {
+	for len(p.keys) > 0 && p.keys[0].at < cursor {
+		p.keys = p.keys[1:]
+	}
 }
 
 // resume returns the pages that are valid under a ring. Nodes that have failed are asked again.
-func (a *readAhead) resume(r *ring.Ring) map[object.NodeID]*page {
+func (a *readAhead) resume(r *ring.Ring) *pages {
 	if a.ring != r {
-		a.ring, a.pages = r, map[object.NodeID]*page{}
+		a.ring, a.pages = r, nil
 	}
-	maps.DeleteFunc(a.pages, func(_ object.NodeID, p *page) bool { return p.err != nil })
-	return a.pages
+	a.pages = slices.DeleteFunc(a.pages, func(p nodePage) bool { return p.err != nil })
+	return &a.pages
 }
 
 func newWalk(r Reader, covers coverage, x extent, ahead *readAhead) *walk {
 	w := &walk{
 		reader: r, electorate: newElectorate(r, r.keys.view()), covers: covers, rest: x, effort: x.count * scanEffort,
-		poll: r.keys.o.Asks.Poll(), pages: map[object.NodeID]*page{}, ahead: ahead, copies: 1,
+		poll: r.keys.o.Asks.Poll(), pages: new(pages), ahead: ahead, copies: 1,
 	}
 	if ahead != nil {
 		w.pages = ahead.resume(w.electorate.Ring)
@@ -116,21 +144,21 @@ func (w *walk) run() ([]*Listed, error) {
 // end each SCAN after one partition.
 func (w *walk) moveTo(cursor uint64) {
 	w.rest.cursor = cursor
-	for node, p := range w.pages {
+	*w.pages = slices.DeleteFunc(*w.pages, func(p nodePage) bool {
 		if p.last >= cursor {
-			continue
+			return false
 		}
 		w.effort -= p.dead / w.copies
 		if p.full {
 			w.effort = 0
 		}
-		delete(w.pages, node)
-	}
+		return true
+	})
 }
 
 // pageOf returns a node's page at the cursor; nil if there is none yet.
 func (w *walk) pageOf(node object.NodeID) *page {
-	if p := w.pages[node]; p != nil && p.last >= w.rest.cursor && !p.gaps.has(w.slot()) {
+	if p := w.pages.of(node); p != nil && p.last >= w.rest.cursor && !p.gaps.has(w.slot()) {
 		return p
 	}
 	return nil
@@ -238,7 +266,7 @@ func (w *walk) needs(node object.NodeID, slot uint64) bool {
 	}
 	var failed replicaSet
 	for i, id := range v.ids {
-		if p := w.pages[object.NodeID(id)]; p != nil && p.err != nil && p.last >= cursorAt(slot) {
+		if p := w.pages.of(object.NodeID(id)); p != nil && p.err != nil && p.last >= cursorAt(slot) {
 			failed |= 1 << i
 		}
 	}
@@ -261,24 +289,28 @@ func (w *walk) ask(node object.NodeID) {
 func (w *walk) take(node object.NodeID, x extent, p *page, err error) {
 	switch {
 	case err == nil:
-		w.pages[node] = p
+		w.pages.set(node, p)
 	case errors.Is(err, ask.ErrNoAnswer), errors.Is(err, ask.ErrOverloaded):
-		w.pages[node] = &page{last: math.MaxUint64, err: err}
+		w.pages.set(node, &page{last: math.MaxUint64, err: err})
 	case x.end > w.stepEnd(x.cursor>>object.HashBits):
 		w.narrow = append(w.narrow, node)
 	default:
-		w.pages[node] = &page{last: cursorAt(x.end) - 1, err: err}
+		w.pages.set(node, &page{last: cursorAt(x.end) - 1, err: err})
 	}
 }
 
+// compare returns the comparison at the cursor, which is valid until the next call.
 func (w *walk) compare(v *voters, present replicaSet) *comparison {
-	end := w.stepEnd(w.slot())
-	c := &comparison{voters: v, present: present, pages: make([]*page, len(v.ids)), first: w.rest.cursor, last: end<<object.HashBits - 1}
+	c := &w.latest
+	*c = comparison{voters: v, present: present, pages: c.pages[:0], last: w.stepEnd(w.slot())<<object.HashBits - 1}
 	for i, id := range v.ids {
+		var p *page
 		if present.has(i) {
-			p := w.pageOf(object.NodeID(id))
-			c.pages[i], c.last = p, min(c.last, p.last)
+			p = w.pages.of(object.NodeID(id))
+			p.dropBefore(w.rest.cursor)
+			c.last = min(c.last, p.last)
 		}
+		c.pages = append(c.pages, p)
 	}
 	return c
 }
