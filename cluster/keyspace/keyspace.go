@@ -166,18 +166,12 @@ func (k *Keyspace) nodes(r view, scope Scope) []object.NodeID {
 	return ids
 }
 
-// slotSizes returns the sum of the keys that a node stores in the slots of which it is the primary, and their number in each of these slots.
-func (k *Keyspace) slotSizes(r view, node object.NodeID, db uint8) (sum int64, slots iter.Seq2[uint64, int64], err error) {
-	counts := k.o.Counts.table(db)
-	if node != k.o.ID {
-		if counts, err = k.askCounts(node, db); err != nil {
-			return 0, nil, err
-		}
-	}
-	slots = func(yield func(uint64, int64) bool) {
-		size := uint64(r.SlotsPerPartition())
+// ownSlotSizes yields the slots with keys of which this node is the primary, and their number of keys.
+func (k *Keyspace) ownSlotSizes(r view, db uint8) iter.Seq2[uint64, int64] {
+	return func(yield func(uint64, int64) bool) {
+		counts, size := k.o.Counts.table(db), uint64(r.SlotsPerPartition())
 		for first := uint64(0); first < object.SlotCount; first += size {
-			if r.server(Own, k.o.ID, first) != node {
+			if r.server(Own, k.o.ID, first) != k.o.ID {
 				continue
 			}
 			for slot := first; slot < first+size; slot++ {
@@ -185,6 +179,16 @@ func (k *Keyspace) slotSizes(r view, node object.NodeID, db uint8) (sum int64, s
 					return
 				}
 			}
+		}
+	}
+}
+
+// slotSizes returns the ownSlotSizes of any node, and their sum.
+func (k *Keyspace) slotSizes(r view, node object.NodeID, db uint8) (sum int64, slots iter.Seq2[uint64, int64], err error) {
+	slots = k.ownSlotSizes(r, db)
+	if node != k.o.ID {
+		if slots, err = k.askCounts(node, db); err != nil {
+			return 0, nil, err
 		}
 	}
 	if k.standalone() {

@@ -3,6 +3,8 @@ package keyspace
 import (
 	"encoding/binary"
 	"errors"
+	"iter"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/view/ask"
@@ -37,7 +39,7 @@ func (k *Keyspace) answerScan(_ object.NodeID, body []byte) ([]byte, error) {
 	return out, nil
 }
 
-// answerCounts answers another node's question for the number of keys that this node stores in each slot.
+// answerCounts answers another node's question for its ownSlotSizes.
 func (k *Keyspace) answerCounts(_ object.NodeID, body []byte) (out []byte, err error) {
 	if len(body) != 1 || body[0] >= object.DBCount {
 		return nil, ask.ErrMalformed
@@ -45,28 +47,28 @@ func (k *Keyspace) answerCounts(_ object.NodeID, body []byte) (out []byte, err e
 	if !k.o.Counts.Complete() {
 		return nil, ErrCounting
 	}
-	for slot := range object.Slot(object.SlotCount) {
-		if keys := k.o.Counts.In(slot, body[0]).Keys; keys > 0 {
-			out = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(out, uint16(slot)), uint32(keys))
-		}
+	for slot, keys := range k.ownSlotSizes(k.view(), body[0]) {
+		out = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(out, uint16(slot)), uint32(keys))
 	}
 	return out, nil
 }
 
-// askCounts returns the number of keys that another node stores in each slot.
-func (k *Keyspace) askCounts(node object.NodeID, db uint8) (*slotTable, error) {
+// askCounts returns the ownSlotSizes of another node. Release 0.8 adds the slots of which it is a follower.
+func (k *Keyspace) askCounts(node object.NodeID, db uint8) (iter.Seq2[uint64, int64], error) {
 	body, err := k.ask(node, ask.Counts, []byte{db})
 	if err != nil {
 		return nil, err
 	}
-	counts := new(slotTable)
-	for ; len(body) > 0; body = body[slotCountLen:] {
-		if len(body) < slotCountLen || binary.BigEndian.Uint16(body) >= object.SlotCount {
-			return nil, ask.ErrMalformed
-		}
-		counts[binary.BigEndian.Uint16(body)].keys.Store(int32(binary.BigEndian.Uint32(body[2:])))
+	if len(body)%slotCountLen != 0 {
+		return nil, ask.ErrMalformed
 	}
-	return counts, nil
+	return func(yield func(uint64, int64) bool) {
+		for count := range slices.Chunk(body, slotCountLen) {
+			if !yield(uint64(binary.BigEndian.Uint16(count)%object.SlotCount), int64(binary.BigEndian.Uint32(count[2:]))) {
+				return
+			}
+		}
+	}, nil
 }
 
 // ask sends a question to a node. The questions of this package change nothing, so a missing answer means that the keys are unavailable.

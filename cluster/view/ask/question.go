@@ -19,7 +19,7 @@ const (
 const (
 	// Scan: db u8 | cursor u64 | end u32 | count u32 -> next u64 | (type u8 | uvarint len | name)*
 	Scan Question = 1
-	// Counts: db u8 -> (slot u16 | keys u32)*, for the slots that have keys
+	// Counts: db u8 -> (slot u16 | keys u32)*, for the slots with keys of which the node is the primary
 	Counts Question = 2
 	// Key: db u8 | slot u16 | name -> database's tombstone | found u8 | found: uvarint bytes | uvarint bytes of the value |
 	// uvarint len | row without values | uvarint elements | the latest's stamp | (for u64 | uvarint rows | uvarint bytes | stamp)*.
