@@ -2,52 +2,41 @@ package rows
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/rondokv/rondo/cluster/rows/draft"
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// A field expires without a write, so the number of fields in a key row may be out of date. Only an operation that asks for the number counts
-// all fields again.
+// A field expires without a write, so the number of fields in a key row may be out of date. The first operation that asks for the number walks
+// over the hash, and makes its object.Timetable. Later operations subtract the fields that are due.
 
 // expiryScan is what walks over the fields of one stale key have found, so that a run of operations on the key does not repeat them.
 type expiryScan struct {
-	key      []byte           // of the key row
-	era      object.EraID     // of the walks; in a later era, fields may show again
-	was, now []object.Summary // what the key row said, and what the next write is to store; nil if the fields were not counted
-	dead     object.Dead
+	key      []byte // of the key row
 	survivor []byte // the sub of a field that was alive; nil for none
 	long     bool   // the key has too many rows, with its tombstones, to be counted along with a write
 }
 
 // expiryScan returns what is remembered of a key, which may be nothing. It takes the place of any other key.
 func (key Key) expiryScan() *expiryScan {
-	row, era := key.rowKey(nil), key.host.Now().EraID()
-	if last := key.cache().lastScan; last == nil || last.era != era || !bytes.Equal(last.key, row) {
-		key.cache().lastScan = &expiryScan{key: row, era: era}
+	row := key.rowKey(nil)
+	if last := key.cache().lastScan; last == nil || !bytes.Equal(last.key, row) {
+		key.cache().lastScan = &expiryScan{key: row}
 	}
 	return key.cache().lastScan
-}
-
-// recall takes over the result of the last count if it was over the same elements.
-func (key Key) recall() bool {
-	k := key.state
-	last := key.cache().lastScan
-	if last == nil || last.era != key.host.Now().EraID() || !slices.Equal(last.was, k.Row.Summaries) || !bytes.Equal(last.key, key.rowKey(nil)) {
-		return false
-	}
-	k.Row.Summaries, k.Row.Dead = last.now, last.dead
-	return !k.Stale()
 }
 
 // countExpired makes a stale key fit for what its operation asks: whether any element is left, or how many are.
 func (key Key) countExpired() error {
 	k := key.state
+	known := key.knownRanks(object.SubHashField)
+	if known != nil {
+		if current := k.DropLapsed(known.expiries); current {
+			return nil
+		}
+	}
 	switch {
-	case key.recall():
-		return nil
 	case hasAllRows(k):
 		k.Recount(func(func([]byte, *object.ElementRow) bool) {})
 		return nil
@@ -58,13 +47,44 @@ func (key Key) countExpired() error {
 			return err
 		}
 	}
-	was := slices.Clone(k.Row.Summaries) // they may be in an arena
-	if err := key.Recount(); err != nil {
+	if _, change := k.RankedDigest(object.SubHashField); change != 0 { // the store lacks a part of the view
+		return key.Recount()
+	}
+	expiries, err := key.readExpiries()
+	if err != nil {
 		return err
 	}
-	last := key.expiryScan()
-	last.was, last.now, last.dead = was, k.Row.Summaries, k.Row.Dead
-	return nil
+	if known == nil {
+		known = key.newRanks(key.rowKey(nil), object.SubHashField)
+	}
+	known.expiries = expiries
+	if current := k.DropLapsed(expiries); current {
+		return nil
+	}
+	return key.Recount() // more is due than a table holds, until the sweep has caught up
+}
+
+// readExpiries walks over the stored fields of a stale key.
+func (key Key) readExpiries() (*object.Timetable, error) {
+	t := key.state.NewTimetable()
+	var found []object.Lapse
+	err := key.eachElement(false, func(sub []byte, e *object.ElementRow) bool {
+		if found = key.state.AppendLapse(found, sub, e); len(found) == object.MaxLapses {
+			t.Add(found)
+			found = found[:0]
+		}
+		return true
+	})
+	t.Add(found)
+	return t, err
+}
+
+// updateExpiries keeps the timetable of a hash in step with a write.
+func (key Key) updateExpiries() {
+	if known := key.knownRanks(object.SubHashField); known != nil {
+		known.expiries.Follow(key.state)
+		known.digest, _ = key.state.RankedDigest(object.SubHashField)
+	}
 }
 
 // fieldLives reports whether any field of a key is alive. It begins with the field that it found the last time: the expired fields before that

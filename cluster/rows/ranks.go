@@ -9,7 +9,7 @@ import (
 )
 
 // ranks is what a node remembers of one index by score, so that it needs not walk over it: where the first living member is, and, once a
-// rank in the middle was asked for, how many live in each block of the index. So it does of a list (list.go). It is memory only and can be dropped at any time.
+// rank in the middle was asked for, how many live in each block of the index. So it does of a list (list.go), and of the expiries of a hash (hash.go). It is memory only and can be dropped at any time.
 //
 // Invariant: it speaks of the index whose members have this digest and that is seen under this clear. So what it does not hear of, such as a
 // batch that the store refused, makes it void and never wrong.
@@ -24,6 +24,8 @@ type ranks struct {
 	blocks    []rankBlock
 	least     int // a block has so many members or more
 	size      int // how many members a block should have
+
+	expiries *object.Timetable // of a hash, which has no blocks
 }
 
 // DefaultRankBlock is the usual Options.RankBlock.

@@ -119,7 +119,7 @@ func (h *testHost) write(value []byte, subs ...[]byte) {
 // commit stores the changes of a key that was loaded with w.Scratch.
 func (h *testHost) commit(w Write, k *object.KeyState, m *object.Mutation) {
 	for i := range m.Changes {
-		k.Apply(&m.Changes[i], object.Stamp{HLC: h.clock, Node: 1})
+		k.Apply(&m.Changes[i], object.Stamp{HLC: h.clock, Node: 1, Inc: 1})
 	}
 	if h.standalone {
 		w.Purge = h.clock

@@ -80,12 +80,13 @@ func (k *KeyState) countedAhead() bool {
 	return false
 }
 
-// raiseLatest makes Latest cover an element that was counted at now, so that countedAhead is false until the time goes back.
-func (s *Summary) raiseLatest(e *ElementRow, now HLC) {
+// raiseLatest makes Latest cover the stamp and the expiry of an element that was counted at now, so that countedAhead is false until the time
+// goes back.
+func (s *Summary) raiseLatest(stamp Stamp, expiry int64, now HLC) {
 	was := s.Latest.HLC
-	s.Latest = MaxOf(s.Latest, e.Stamp)
-	if e.Key != nil && expiryPassed(e.Key.Expiry.At, now) {
-		s.Latest = MaxOf(s.Latest, now.EraID().lastStamp(e.Key.Expiry.At))
+	s.Latest = MaxOf(s.Latest, stamp)
+	if expiryPassed(expiry, now) {
+		s.Latest = MaxOf(s.Latest, now.EraID().lastStamp(expiry))
 	}
 	if s.countedAhead(now) {
 		s.Latest = now.EraID().lastStamp(0)

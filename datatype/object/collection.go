@@ -74,6 +74,9 @@ func (k *KeyState) summarizeInPlace(sub []byte, was, now *ElementRow) {
 		}
 	}
 	k.Row.Summaries = k.putInto(all, sub, was, now)
+	if k.Fill == nil { // the clear of a fill voids any Timetable
+		k.noteLapses(sub, was, now)
+	}
 }
 
 // putInto puts one version of an element where another was, into the summary of its type, and returns all with that.
@@ -109,9 +112,7 @@ func (k *KeyState) putInto(all []Summary, sub []byte, was, now *ElementRow) []Su
 	if now != nil && now.gone(k.Forgotten) {
 		nowHash = 0
 	}
-	if kind := &kinds[sub[0]]; kind.rank != unranked {
-		k.rankChange[kind.slot] ^= wasHash ^ nowHash
-	}
+	k.rankChange[kinds[sub[0]].slot] ^= wasHash ^ nowHash
 	if k.Track {
 		k.changes = append(k.changes, ElementChange{sub, wasHash, nowHash})
 	}

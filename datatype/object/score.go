@@ -160,7 +160,7 @@ func ScoreCounts(score, by float64) bool {
 // that version was alive.
 func (e *ElementState) StoredScore() (score []byte, lived bool) { return e.score, e.lived }
 
-// RankedDigest returns the digest of the elements of a kind that has ranks, and how the changes in the view have changed it (XOR).
+// RankedDigest returns the digest of the elements of a kind, and how the changes in the view have changed it (XOR).
 func (k *KeyState) RankedDigest(kind byte) (digest, change uint64) {
 	s, _ := k.Counted(kind)
 	return k.digest(&s), k.rankChange[kinds[kind].slot]

@@ -80,7 +80,11 @@ func (s *Summary) Replace(was, now *ElementRow, wasHash, nowHash uint64, at HLC)
 	if oldest := now.oldest(); s.Oldest.IsZero() || oldest.Before(s.Oldest) {
 		s.Oldest = oldest
 	}
-	s.raiseLatest(now, at)
+	var expiry int64
+	if now.Key != nil {
+		expiry = now.Key.Expiry.At
+	}
+	s.raiseLatest(now.Stamp, expiry, at)
 }
 
 const (

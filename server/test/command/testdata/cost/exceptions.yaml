@@ -41,16 +41,11 @@
   when: After thousands of scattered removals
   reason: The command also reads the removed members of its range until a compaction has dropped them.
 
-- commands: {hash with an expired field: [HLEN]}
-  only: [rows read or bytes read]
-  when: After a field has expired
-  reason: The command counts all fields, until the next write or the removal of the expired field.
-
-- title: Scripts on a hash
+- title: "`HLEN`, and scripts on a hash"
   commands: {hash with an expired field: [any]}
-  only: [cluster, script or two slots, rows read or bytes read]
-  when: In a cluster, after a field has expired
-  reason: The replicas count all fields, until the next write or the removal of the expired field.
+  only: [restarted, rows read or bytes read]
+  when: The first call after a field has expired
+  reason: The node reads all fields, and caches their expiries. It repeats that after 12,000 or more expiries.
 
 - title: Scripts
   commands: {hash: [EVAL]}

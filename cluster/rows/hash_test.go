@@ -1,0 +1,86 @@
+package rows
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/testseed"
+)
+
+// changeFields stores a change of some fields, and moves the clock by a millisecond.
+func (h *testHost) changeFields(names []int, change func(m *object.Mutation, sub []byte)) {
+	var refs []object.ElementRef
+	var m object.Mutation
+	for _, name := range names {
+		sub := object.Field(fmt.Appendf(nil, "%06d", name))
+		refs = append(refs, object.ElementRef{Sub: sub})
+		change(&m, sub)
+	}
+	h.clock = h.clock.Add(1)
+	w := Write{Scratch: new(Scratch)}
+	h.commit(w, h.load(w.Scratch, refs...), &m)
+}
+
+// countFields compares the number and size of the fields with a recount. It returns how many rows the count has read.
+func (h *testHost) countFields() (cost int) {
+	h.t.Helper()
+	before := h.cost
+	k := h.load(new(Scratch), object.ElementRef{Count: true})
+	cost = h.cost - before
+	got, _ := k.Counted(object.SubHashField)
+	if err := h.store.Key(k, 0, testKey).Recount(); err != nil {
+		h.t.Fatal(err)
+	}
+	want, _ := k.Counted(object.SubHashField)
+	if got.Count != want.Count || got.Bytes != want.Bytes || want.Expires != 0 && (got.Expires == 0 || got.Expires > want.Expires) {
+		h.t.Fatalf("at %d the summary is %+v, and a recount gives %+v", h.clock.UnixMilli(), got, want)
+	}
+	return cost
+}
+
+func TestCountsFollowExpiringFields(t *testing.T) {
+	const fields, steps = 1500, 600
+	for _, standalone := range []bool{false, true} {
+		h, r := newTestHost(t, standalone, Options{}), testseed.Rand()
+		soon := func() int64 { return h.clock.UnixMilli() + 2 + r.Int64N(200) }
+		h.changeFields(r.Perm(3*fields), func(m *object.Mutation, sub []byte) { m.SetElement(0, sub, sub) })
+		changes := []func(m *object.Mutation, sub []byte){
+			func(m *object.Mutation, sub []byte) { m.SetElementUntil(0, sub, make([]byte, r.IntN(20)), soon()) },
+			func(m *object.Mutation, sub []byte) { m.ExpireElement(0, sub, soon()) },
+			func(m *object.Mutation, sub []byte) { m.ExpireElement(0, sub, 0) },
+			func(m *object.Mutation, sub []byte) { m.SetElementKeepTTL(0, sub, []byte("1")) },
+			func(m *object.Mutation, sub []byte) { m.EndElementExpiry(0, sub) },
+			func(m *object.Mutation, sub []byte) { m.DropElement(0, sub) },
+		}
+		walks := 0
+		for range steps {
+			h.changeFields(r.Perm(fields)[:1+r.IntN(30)], changes[r.IntN(len(changes))])
+			h.clock = h.clock.Add(r.Int64N(3))
+			if h.countFields() > 0 {
+				walks++
+			}
+		}
+		if walks != 1 {
+			t.Errorf("standalone %v: %d counts have walked over the hash", standalone, walks)
+		}
+	}
+}
+
+func TestCountsBeyondTheTimetable(t *testing.T) {
+	const fields = 2 * object.MaxLapses
+	h := newTestHost(t, false, Options{})
+	names, at := make([]int, fields), h.clock.UnixMilli()+10
+	for i := range names {
+		names[i] = i
+	}
+	h.changeFields(names, func(m *object.Mutation, sub []byte) {
+		at++
+		m.SetElementUntil(0, sub, sub, at)
+	})
+	for range 9 {
+		h.clock = h.clock.Add(fields / 8)
+		h.countFields()
+		h.changeFields([]int{fields}, func(m *object.Mutation, sub []byte) { m.SetElement(0, sub, sub) })
+	}
+}
