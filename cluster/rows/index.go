@@ -31,8 +31,11 @@ func upkeepOf(t object.Type) upkeep {
 
 // maxRanksOf returns for how many keys a partition remembers the ranks of a kind.
 func maxRanksOf(kind byte) int {
-	if kind == object.SubStreamEntry {
+	switch kind {
+	case object.SubStreamEntry:
 		return maxStreamRanks
+	case object.SubStreamState:
+		return maxCountedRanks
 	}
 	return maxRanks
 }

@@ -154,7 +154,7 @@ func (p *places) take(have []object.ElementState, sub []byte, e *object.ElementR
 // updatePlaces keeps what is remembered of the places of a kind in step with the elements.
 func updatePlaces(key Key, kind byte) {
 	if known := key.knownRanks(kind); known != nil {
-		known.follow(key.state, known.add)
+		known.follow(key.state, known.add, known.remove)
 	}
 }
 
@@ -167,8 +167,8 @@ func (key Key) knownRanks(kind byte) *ranks {
 	return key.ranksOf(key.appendRowKey(room[:0]), kind)
 }
 
-// follow takes over the changed elements of a key. add notes an element that has begun to live.
-func (r *ranks) follow(k *object.KeyState, add func(sub []byte)) {
+// follow takes over the changed elements of a key. add notes an element that has begun to live, and remove an element that has ceased to.
+func (r *ranks) follow(k *object.KeyState, add, remove func(sub []byte)) {
 	for i := range k.Elements {
 		e := &k.Elements[i]
 		if !e.Dirty() || e.Sub[0] != r.kind {
@@ -178,7 +178,7 @@ func (r *ranks) follow(k *object.KeyState, add func(sub []byte)) {
 		case lives && !e.Lived():
 			add(e.Sub)
 		case !lives && e.Lived():
-			r.remove(e.Sub)
+			remove(e.Sub)
 		}
 	}
 	r.digest, _ = k.RankedDigest(r.kind)

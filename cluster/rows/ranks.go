@@ -26,6 +26,7 @@ type ranks struct {
 	size      int // how many members a block should have
 
 	expiries *object.Timetable // of a hash, which has no blocks
+	counts   prefixCounts      // of a stream's state rows, which have no blocks
 }
 
 // DefaultRankBlock is the usual Options.RankBlock.

@@ -121,7 +121,7 @@ func updateCheckpoints(key Key) {
 		known = findEnd(key, known)
 	}
 	if known != nil {
-		known.follow(k, checkpointsOf(known, key.opts, all-grown).add)
+		known.follow(k, checkpointsOf(known, key.opts, all-grown).add, known.remove)
 	}
 }
 

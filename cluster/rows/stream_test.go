@@ -3,6 +3,7 @@ package rows
 import (
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
@@ -214,5 +215,74 @@ func TestStreamsCostWhatTheyTouch(t *testing.T) {
 				capAt(h, 100, false)
 			}
 		})
+	}
+}
+
+// countOf asks the store how many rows live in a span.
+func countOf(h *testHost, span object.Span) int {
+	k := h.load(new(Scratch), object.ElementRef{Run: &object.Run{From: span.Lo, To: span.Hi, Tally: true}})
+	if len(k.Runs) == 0 { // the key has no element rows
+		return 0
+	}
+	return k.Runs[0].Live
+}
+
+// Kept counts agree with a recount, whatever was written, purged, cleared or forgotten before.
+func TestGroupCountsAreThoseOfARecount(t *testing.T) {
+	g := stream.Group{Name: []byte("g"), Generation: 0xffff}
+	consumers := [][]byte{{}, []byte("a"), []byte("ab"), []byte("b\xff")}
+	spans := []object.Span{g.Members(stream.SubOwned), g.OwnedBetween(consumers[1], entryID(5), entryID(20))}
+	for _, name := range consumers {
+		spans = append(spans, g.Owned(name))
+	}
+	for seed := range testseed.Range(4) {
+		r, h := rand.New(rand.NewPCG(seed, 2)), newStream(t, seed%2 == 0, 1)
+		live := map[string]bool{}
+		for step := range 1000 {
+			sub := g.OwnedSub(consumers[r.IntN(len(consumers))], entryID(r.IntN(40)))
+			switch n := r.IntN(200); {
+			case n == 0:
+				h.store.Reset()
+			case n == 1:
+				h.write(nil)
+				clear(live)
+			case n == 2:
+				h.purged = object.WindowEnd(h.clock, 17)
+				h.clock = h.purged + 1
+			case n < 120:
+				h.write([]byte("v"), sub)
+				live[string(sub)] = true
+			default:
+				h.write(nil, sub)
+				delete(live, string(sub))
+			}
+			span, want := spans[r.IntN(len(spans))], 0
+			for name := range live {
+				if span.Has([]byte(name)) {
+					want++
+				}
+			}
+			if got := countOf(h, span); got != want {
+				t.Fatalf("seed %d, step %d: %d rows from %q, want %d", seed, step, got, span.Lo, want)
+			}
+		}
+	}
+}
+
+func TestGroupCountsAreKept(t *testing.T) {
+	h, g := newStream(t, true, 1), stream.Group{Name: []byte("g")}
+	h.store.opts.Elements = elementcache.New(0)
+	for n := range 100 {
+		h.write([]byte("v"), g.PendingSub(entryID(n)))
+		h.cost = 0
+		if got := countOf(h, g.Members(stream.SubPending)); got != n+1 || n > 0 && h.cost > 0 {
+			t.Fatalf("%d rows, want %d; the count has passed %d rows", got, n+1, h.cost)
+		}
+	}
+	for n := range 2 * maxCountBytes / countBytes {
+		countOf(h, g.Owned(strconv.AppendInt(nil, int64(n), 10)))
+	}
+	if kept := len(h.store.caches.ranks[0].counts.live); kept > maxCountBytes/countBytes {
+		t.Errorf("the key has %d counts", kept)
 	}
 }

@@ -140,6 +140,11 @@ func (g *Group) PendingBetween(from, to ID) object.Span {
 	return object.Span{Lo: g.PendingSub(from), Hi: append(g.PendingSub(to), 0)}
 }
 
+// Owned returns the subs of all owned rows of a consumer.
+func (g *Group) Owned(consumer []byte) object.Span {
+	return prefixed(appendName(g.members(SubOwned, 4+len(consumer)), consumer))
+}
+
 // OwnedBetween is PendingBetween for the owned rows of a consumer.
 func (g *Group) OwnedBetween(consumer []byte, from, to ID) object.Span {
 	return object.Span{Lo: g.OwnedSub(consumer, from), Hi: append(g.OwnedSub(consumer, to), 0)}

@@ -24,18 +24,16 @@ func (g *group) census() (consumers []countedConsumer, pending int64) {
 		consumers = append(consumers, countedConsumer{Consumer: g.ConsumerOf(row.Name, row.Value)})
 	}
 	span := g.Members(stream.SubPending)
-	rows := g.Scan(object.Run{From: span.Lo, To: span.Hi, Most: manyPending})
-	if len(rows) == manyPending {
-		if len(consumers)*countCost <= manyPending || int64(len(consumers)*countCost) <= g.Count(span) {
-			if counted, pending, ok := g.countOwned(consumers); ok {
-				return counted, pending
-			}
+	pending = g.Count(span)
+	if pending > int64(countCost*(len(consumers)+1)) {
+		if counted, ok := g.countOwned(consumers, pending); ok {
+			return counted, pending
 		}
-		if g.Lacking() {
-			return nil, 0
-		}
-		rows = g.All(span)
 	}
+	if g.Lacking() {
+		return nil, 0
+	}
+	rows := g.All(span)
 	for _, row := range rows {
 		p := stream.PendingOf(row.Name, row.Value)
 		i, known := slices.BinarySearchFunc(consumers, p.Consumer, func(c countedConsumer, name []byte) int { return bytes.Compare(c.Name, name) })
@@ -44,28 +42,24 @@ func (g *group) census() (consumers []countedConsumer, pending int64) {
 		}
 		consumers[i].pending++
 		consumers[i].entries = append(consumers[i].entries, p)
-		pending++
 	}
-	return consumers, pending
+	return consumers, int64(len(rows))
 }
 
-// manyPending is from how many pending entries on the store counts them. Fewer are read.
-const manyPending = 256
-
-// countCost is how many pending entries can be read for the cost of counting those of one consumer.
-const countCost = 16
+// countCost is how many pending entries can be read for the cost of asking for one count.
+const countCost = 4
 
 // countOwned is census by the numbers of owned rows. It returns false if a split has left stale rows or owners without a consumer row.
 // Each pending entry has its owned row, so either case makes two of the three sums differ.
-func (g *group) countOwned(consumers []countedConsumer) (counted []countedConsumer, pending int64, ok bool) {
+func (g *group) countOwned(consumers []countedConsumer, pending int64) (counted []countedConsumer, ok bool) {
 	counted = slices.Clone(consumers)
 	sum := int64(0)
 	for i := range counted {
-		counted[i].pending = g.Count(g.OwnedBetween(counted[i].Name, stream.ID{}, stream.MaxID()))
+		counted[i].pending = g.Count(g.Owned(counted[i].Name))
 		sum += counted[i].pending
 	}
-	pending, owned := g.Count(g.Members(stream.SubPending)), g.Count(g.Members(stream.SubOwned))
-	return counted, pending, sum == pending && owned == pending
+	owned := g.Count(g.Members(stream.SubOwned))
+	return counted, sum == pending && owned == pending
 }
 
 // parsePending parses XPENDING: https://redis.io/commands/xpending

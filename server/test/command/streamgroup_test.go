@@ -413,10 +413,8 @@ var groupCommands = []string{
 	"XREADGROUP GROUP g y COUNT 1 STREAMS S >", "XREADGROUP GROUP g x COUNT 20 STREAMS S >", "XREADGROUP GROUP g x COUNT 5 STREAMS S ID",
 	"XREADGROUP GROUP g y COUNT 2 STREAMS S 0", "XACK S g ID", "XCLAIM S g z 0 ID", "XAUTOCLAIM S g z 0 ID COUNT 2", "XPENDING S g ID + 5",
 	"XPENDING S g - + 2 z", "XGROUP CREATECONSUMER S g ID", "XGROUP DELCONSUMER S g z", "XGROUP CREATE S ID $", "XGROUP SETID S idle ID",
+	"XPENDING S g", "XINFO CONSUMERS S g", "XINFO GROUPS S", "XINFO STREAM S FULL",
 }
-
-// groupCounts are like groupCommands, but walk through blocks of the counted index.
-var groupCounts = []string{"XPENDING S g", "XINFO CONSUMERS S g", "XINFO GROUPS S", "XINFO STREAM S FULL"}
 
 // The commands on a group read as many rows with many pending entries as with few. With RONDO_COST_FULL=1 a million are pending.
 func TestRowsReadOfGroups(t *testing.T) {
@@ -445,11 +443,8 @@ func TestRowsReadOfGroups(t *testing.T) {
 				return least
 			}
 			for place, run := range []servertest.Runner{servertest.Plainly, servertest.InMulti, inScript} {
-				for _, line := range slices.Concat(groupCommands, groupCounts) {
-					slack := int64(100)
-					if slices.Contains(groupCounts, line) {
-						slack = int64(large / 2)
-					}
+				for _, line := range groupCommands {
+					const slack = 100
 					if few, many := rows(run, line, small), rows(run, line, large); many > few+slack {
 						t.Errorf("%d replicas, way %d: %s reads %d rows with %d pending and %d with %d", replicas, place, line, few, small, many, large)
 					}

@@ -93,11 +93,6 @@
   when: The consumer has pending entries
   reason: The command deletes each pending entry.
 
-- commands: {stream group: [XPENDING, XINFO GROUPS, XINFO CONSUMERS, XINFO STREAM]}
-  only: [standalone, plain or MULTI or script, rows read or rows skipped]
-  when: A group has hundreds of pending entries
-  reason: The command reads about 1,000 pending entries, and may also read acknowledged entries until a compaction has dropped them.
-
 - commands: {JSON object: [JSON.OBJLEN K .members]}
   only: [grown, rows read or bytes read]
   when: Members were added or changed since the object was saved
