@@ -134,9 +134,9 @@ func InvalidArgument(argument, command string) Error {
 	return Error("ERR Invalid " + argument + " argument for " + command)
 }
 
-// UnknownClaimOption refuses an argument of XCLAIM.
-func UnknownClaimOption(opt []byte) Error {
-	return Error("ERR Unrecognized XCLAIM option '" + cString(opt) + "'")
+// UnknownStreamOption refuses an argument of XCLAIM or XNACK.
+func UnknownStreamOption(command string, opt []byte) Error {
+	return Error("ERR Unrecognized " + command + " option '" + cString(opt) + "'")
 }
 
 // Errors of RESTORE and MIGRATE, as Redis 7.0 has them.

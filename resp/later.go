@@ -91,6 +91,17 @@ var fromLater = []Command{
 
 	deletesEntries("xdelex", -5, "key#0"),
 	deletesEntries("xackdel", -6, "key#0 group"),
+	{
+		Name: "xnack", Arity: -7,
+		Flags:    Write | Fast,
+		FirstKey: 1, LastKey: 1, Step: 1,
+		Categories: CatWrite | CatStream | CatFast,
+		KeySpecs:   firstKey(KeyRW | KeyUpdate),
+		Docs: &Doc{
+			Since: "8.8.0", Group: "stream",
+			Args: "key#0 group mode(SILENT|FAIL|FATAL) IDS=ids(numids:integer id+) [RETRYCOUNT=count:integer] [FORCE]",
+		},
+	},
 
 	expiresFields("hexpire", "seconds:integer"),
 	expiresFields("hpexpire", "milliseconds:integer"),

@@ -10,6 +10,14 @@ func withTrimPolicy(xadd *Command) *Command {
 	return &later
 }
 
+// withClaim returns XREADGROUP with the option of Redis 8.4.
+func withClaim(xreadgroup *Command) *Command {
+	later, docs := *xreadgroup, *xreadgroup.Docs
+	docs.Args = Args(strings.Replace(string(docs.Args), "[NOACK]", "[CLAIM=min-idle-time:integer@8.4.0] [NOACK]", 1))
+	later.Docs = &docs
+	return &later
+}
+
 const (
 	refPolicies = "(KEEPREF|DELREF|ACKED)"
 	trimPolicy  = "condition@8.2.0" + refPolicies

@@ -39,6 +39,8 @@ func Lookup(name string) *Command {
 		return withOption(c, "WITHSCORE@7.2.0")
 	case name == "xadd":
 		return withTrimPolicy(c)
+	case name == "xreadgroup":
+		return withClaim(c)
 	case name == "xtrim":
 		return withOption(c, trimPolicy)
 	case name == "hscan":

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,8 @@ type blocking struct {
 	e      *entry
 	args   [][]byte
 	waiter *cluster.Waiter // nil during the first try
+	// pollEvery, unless 0, replaces refreshEvery. The first waiter of a queue tries at each refresh, so it finds what no write announces.
+	pollEvery time.Duration
 }
 
 // blockingPop is BLPOP or one of its variants. It runs as an ordinary pop. If that finds nothing it waits for its turn at one of the keys,
@@ -131,7 +134,7 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) (tried
 		defer timer.Stop()
 		expired = timer.C
 	}
-	refresh := time.NewTicker(refreshEvery)
+	refresh := time.NewTicker(cmp.Or(b.pollEvery, refreshEvery))
 	defer refresh.Stop()
 	b.waiter, s.exec.InTurn = waiter, true
 	due := b.waiter.Due()

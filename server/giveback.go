@@ -83,7 +83,7 @@ func appendStrings(u undo, values []resp.Value) undo {
 	return u
 }
 
-// undoRead is undoPop for a read of streams. Only the new entries of XREADGROUP were taken.
+// undoRead is undoPop for a read of streams. Only the new entries of XREADGROUP were taken. Claimed entries stay pending, and are claimed again.
 func (b *blockingRead) undoRead(reply resp.Value) (all []undo) {
 	r, kind := &b.read, "pending"
 	if r.NoAck {
@@ -92,6 +92,9 @@ func (b *blockingRead) undoRead(reply resp.Value) (all []undo) {
 	for _, stream := range reply.Elems {
 		key, entries := stream.Elems[0].Str, stream.Elems[1].Elems
 		i := slices.IndexFunc(r.Keys, func(name []byte) bool { return string(name) == key })
+		if r.Claims {
+			entries = slices.DeleteFunc(entries, wasClaimed)
+		}
 		if !r.Delivers(i) || len(entries) == 0 {
 			continue
 		}
@@ -102,6 +105,11 @@ func (b *blockingRead) undoRead(reply resp.Value) (all []undo) {
 		all = append(all, u)
 	}
 	return all
+}
+
+// wasClaimed reports whether an entry in a reply of XREADGROUP CLAIM has an idle time or earlier deliveries.
+func wasClaimed(entry resp.Value) bool {
+	return slices.ContainsFunc(entry.Elems[2:], func(n resp.Value) bool { return n.Int != 0 })
 }
 
 // giveBack undoes the step, whose client has gone.

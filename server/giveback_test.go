@@ -126,6 +126,11 @@ func TestGiveBack(t *testing.T) {
 			{before: entries, wait: group + "STREAMS s >", push: add, meanwhile: "XREADGROUP GROUP g c COUNT 1 STREAMS s 0", look: pending, want: `["c" "2"] ["old" "1"]]]; nilarray`},
 			{before: entries, wait: group + "STREAMS s >", push: add, meanwhile: "XCLAIM s g other 0 2-1 JUSTID", look: pending, want: `["other" "1"]]]; nilarray`},
 			{before: entries, wait: group + "COUNT 1 STREAMS s >", push: add, meanwhile: "XREADGROUP GROUP g old STREAMS s >", look: pending, want: `["c" "1"] ["old" "2"]]]; nilarray`},
+			{before: entries, wait: group + "CLAIM 60000 STREAMS s >", push: add, look: pending, want: unread},
+			{
+				before: entries, wait: group + "CLAIM 60000 STREAMS s >", push: "MULTI; XNACK s g SILENT IDS 1 1-1; XADD s 2-1 f v; EXEC",
+				look: pending, want: `[["c" "1"]]]; [["s" [["2-1" ["f" "v"]]]]]`,
+			},
 			{before: entries, wait: "XREAD BLOCK 0 STREAMS s $", push: add, look: pending, want: unread},
 		} {
 			p.Pipelined("DEL l m z s t")

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/operation/turn"
@@ -48,6 +49,9 @@ type blockingRead struct {
 // fewStreams is how many streams a blocked read may have without being wide.
 const fewStreams = 8
 
+// An entry becomes idle without a write, so a blocked XREADGROUP CLAIM tries again regularly. The interval grows with its streams.
+const claimEvery, claimEveryStream = 100 * time.Millisecond, 10 * time.Millisecond
+
 // serve gives the step its reply.
 func (b *blockingRead) serve() {
 	s := b.s
@@ -57,11 +61,14 @@ func (b *blockingRead) serve() {
 		keys[i] = object.KeyRef{DB: b.s.db, Name: name}
 	}
 	b.keys = keys
+	if b.read.Claims {
+		b.pollEvery = min(max(claimEvery, time.Duration(len(keys))*claimEveryStream), refreshEvery)
+	}
 	b.wide = len(keys) > fewStreams && !s.exec.Topology.Standalone() && s.exec.Locate(keys).Several && !s.exec.Linear(keys, b.e.write)
 	if !b.wide && (!b.resolveLast() || b.try(b.all)) {
 		return
 	}
-	what := turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: string(b.read.Group), Local: s.exec.Local(keys, b.e.write)}
+	what := turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: b.read.Queue(), Local: s.exec.Local(keys, b.e.write)}
 	waiter := s.srv.node.Wait(keys, what, s.srv.opt.Layout.Slot)
 	defer waiter.End()
 	if b.wide && b.firstWide(waiter) {
@@ -166,7 +173,7 @@ func (b *blockingRead) retry(due []int) bool {
 // sieve returns a sieve for one try; nil if the try must read all streams.
 func (b *blockingRead) sieve() *streamSieve {
 	sieve, ok := newKeySieve(b.s, b.keys, b.e.write)
-	if !ok || !b.wide {
+	if !ok || !b.wide || b.read.Claims { // a survey does not see idle entries
 		return nil
 	}
 	if b.heads == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/rondokv/rondo/datatype/stream"
 )
 
-// streamUpkeep wakes readers only for new entries and destroyed groups, and purges the rows of trimmed entries.
+// streamUpkeep wakes readers only for new or released entries and destroyed groups, and purges the rows of trimmed entries.
 type streamUpkeep struct{}
 
 func (streamUpkeep) news(k *object.KeyState) (quiet, leftovers bool) {

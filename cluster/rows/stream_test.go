@@ -247,8 +247,8 @@ func TestGroupCountsAreThoseOfARecount(t *testing.T) {
 				h.write(nil)
 				clear(live)
 			case n == 2:
+				h.clock = object.HLCOf(h.clock.Millis() + 1<<18)
 				h.purged = object.WindowEnd(h.clock, 17)
-				h.clock = h.purged + 1
 			case n < 120:
 				h.write([]byte("v"), sub)
 				live[string(sub)] = true

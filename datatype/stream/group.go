@@ -1,7 +1,9 @@
 package stream
 
 import (
+	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -10,15 +12,24 @@ import (
 // The rows of consumer groups, with name = u32 length | bytes, and members = the group's name | generation u64:
 //
 //	sub                                     value
-//	7 | 'g' | the group's name, bare        group: generation u64 | progress | uvarint entries read + 1
+//	7 | 'g' | the group's name, bare        group: generation u64 | progress | uvarint entries read + 1 | if it is timed: id
 //	7 | 'c' | members | consumer, bare      consumer: uvarint seen time + 1 | uvarint active time + 1
-//	7 | 'p' | members | id                  pending entry: uvarint delivery time | uvarint deliveries | consumer, bare
+//	7 | 'p' | members | id                  pending entry: head | uvarint delivery time | uvarint deliveries | consumer, bare
 //	7 | 'o' | members | consumer name | id  owned row: empty
+//	7 | 't' | members | since | turn | id   timed row: empty
 //
-// The pending row says who owns an entry. Owned rows are an index of that, and a split can leave some that are stale.
+//	head  = nothing, or for an entry with a timed row: 0x80 0x00 | released u8 | turn. No uvarint begins with these two bytes.
+//	turn  = clock reading u64 | number u32
+//	since = u64: 0 for a released entry, and else the delivery time + 1
+//
+// The pending row says who owns an entry. Owned and timed rows are indexes of that, and a split can leave some that are stale.
 //
 // Invariant: an operation that writes or drops an owned row also writes or drops its pending row, and an operation that writes a pending row
-// also writes its owned row. So after any merge each pending entry has the owned row of its owner.
+// also writes its owned row. So after any merge each pending entry has the owned row of its owner. A released entry has no owner, and always
+// has a timed row.
+//
+// Invariant: only one write ever uses the name of a timed row, and that write also writes the pending row. So after any merge each pending
+// entry with a turn has its timed row.
 
 // Unknown is a number of entries read, a lag or an active time that is not known.
 const Unknown = -1
@@ -31,6 +42,10 @@ type Group struct {
 	Progress
 	// EntriesRead is Redis's entries-read, or Unknown.
 	EntriesRead int64
+	// Timed says that XREADGROUP CLAIM has read the group. Each write of a pending entry then gives it a timed row.
+	Timed bool
+	// Untimed is where the search for pending entries without a timed row continues.
+	Untimed ID
 }
 
 // NewGroup returns a group that delivers the entries above last. generation is random, and the same in all evaluations of the operation:
@@ -53,13 +68,21 @@ func GroupOf(sub, value []byte) Group {
 	g := Group{Name: sub[2:], Generation: uint64(d.writer())}
 	g.Progress, d.b, _ = DecodeProgress(d.b)
 	g.EntriesRead = int64(d.uvarint() - 1)
+	if len(d.b) > 0 {
+		g.Timed = true
+		g.Untimed = d.id()
+	}
 	return g
 }
 
 // Value returns the value of the group's row.
 func (g *Group) Value() []byte {
 	b := g.Append(binary.BigEndian.AppendUint64(make([]byte, 0, 64), g.Generation))
-	return binary.AppendUvarint(b, uint64(g.EntriesRead)+1)
+	b = binary.AppendUvarint(b, uint64(g.EntriesRead)+1)
+	if g.Timed {
+		b = appendID(b, g.Untimed)
+	}
+	return b
 }
 
 func appendName(dst, name []byte) []byte {
@@ -74,7 +97,7 @@ func (g *Group) members(kind byte, spare int) []byte {
 
 func (g *Group) membersLen() int { return 2 + 4 + len(g.Name) + 8 }
 
-// Members returns the subs of the group's rows of one kind: SubConsumer, SubPending or SubOwned.
+// Members returns the subs of the group's rows of one kind: SubConsumer, SubPending, SubOwned or SubTimed.
 func (g *Group) Members(kind byte) object.Span { return prefixed(g.members(kind, 0)) }
 
 // MembersOf returns the beginning of the Group.Members that the sub of a consumer, a pending entry or an owned row belongs to.
@@ -118,13 +141,78 @@ func (c *Consumer) Value() []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(make([]byte, 0, 16), uint64(c.Seen)+1), uint64(c.Active)+1)
 }
 
-// Pending is an entry that was delivered and not acknowledged. It has two rows: Value under PendingSub, and nothing under OwnedSub.
+// Pending is an entry that was delivered and not acknowledged. It has Value under PendingSub, and empty rows in the indexes: under
+// OwnedSub unless it is released, and under TimedSub if it has a turn.
 type Pending struct {
 	ID       ID
 	Consumer []byte
 	// Time is that of the last delivery, in ms since the Unix epoch.
 	Time       int64
 	Deliveries int64
+	// Released says that XNACK has taken the entry from its consumer. It then has a turn, no consumer and the time 0.
+	Released bool
+	Turn     Turn
+}
+
+// Turn orders the pending entries of one delivery time, and the released entries. The zero Turn stands for none.
+type Turn struct {
+	Clock  object.HLC // of the write
+	Number uint32     // within the write
+}
+
+const (
+	turnLen  = 8 + 4
+	turnMark = "\x80\x00"
+)
+
+func (t Turn) append(dst []byte) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(dst, uint64(t.Clock)), t.Number)
+}
+
+func turnOf(b []byte) Turn {
+	return Turn{Clock: object.HLC(binary.BigEndian.Uint64(b)), Number: binary.BigEndian.Uint32(b[8:])}
+}
+
+// HasTurn reports whether the entry has a timed row.
+func (p *Pending) HasTurn() bool { return p.Turn != Turn{} }
+
+// OwnedBy reports whether a consumer owns the entry. A consumer's name may be empty.
+func (p *Pending) OwnedBy(consumer []byte) bool {
+	return !p.Released && bytes.Equal(p.Consumer, consumer)
+}
+
+// IdleFor reports whether the entry passes the min-idle-time of XPENDING, XCLAIM or XAUTOCLAIM. A released entry always does.
+func (p *Pending) IdleFor(minIdle, now int64) bool {
+	return minIdle <= 0 || p.Released || now-p.Time >= minIdle
+}
+
+// CountDelivery adds a delivery. The greatest number stays, because it is the mark of XNACK FATAL.
+func (p *Pending) CountDelivery() {
+	if p.Deliveries < math.MaxInt64 {
+		p.Deliveries++
+	}
+}
+
+// TimedSub returns the sub of a pending entry's timed row. Released entries sort first, and then the other entries by their times.
+func (g *Group) TimedSub(p *Pending) []byte {
+	since := uint64(0)
+	if !p.Released {
+		since = uint64(max(p.Time, 0)) + 1
+	}
+	b := binary.BigEndian.AppendUint64(g.members(SubTimed, 8+turnLen+IDLen), since)
+	return p.ID.Append(p.Turn.append(b))
+}
+
+// TimedOf decodes the sub of one of the group's timed rows. The result lacks the consumer and the deliveries.
+func (g *Group) TimedOf(sub []byte) Pending {
+	b := sub[g.membersLen():]
+	since := binary.BigEndian.Uint64(b)
+	return Pending{ID: PendingID(sub), Time: int64(max(since, 1) - 1), Released: since == 0, Turn: turnOf(b[8:])}
+}
+
+// Released returns the subs of the timed rows of the released entries.
+func (g *Group) Released() object.Span {
+	return prefixed(binary.BigEndian.AppendUint64(g.members(SubTimed, 8), 0))
 }
 
 // PendingSub returns the sub of a pending entry.
@@ -150,19 +238,33 @@ func (g *Group) OwnedBetween(consumer []byte, from, to ID) object.Span {
 	return object.Span{Lo: g.OwnedSub(consumer, from), Hi: append(g.OwnedSub(consumer, to), 0)}
 }
 
-// PendingID returns the id in the sub of a pending row or an owned row.
+// PendingID returns the id in the sub of a pending, owned or timed row.
 func PendingID(sub []byte) ID { return IDOf(sub[len(sub)-IDLen:]) }
 
 // PendingOf decodes a pending row. The result points into value.
 func PendingOf(sub, value []byte) Pending {
-	d := decoder{b: value}
-	p := Pending{ID: PendingID(sub), Time: int64(d.uvarint()), Deliveries: int64(d.uvarint())}
+	p, d := Pending{ID: PendingID(sub)}, decoder{b: value}
+	if head, found := bytes.CutPrefix(value, []byte(turnMark)); found && len(head) > turnLen {
+		p.Released = head[0] != 0
+		p.Turn = turnOf(head[1:])
+		d.b = head[1+turnLen:]
+	}
+	p.Time = int64(d.uvarint())
+	p.Deliveries = int64(d.uvarint())
 	p.Consumer = d.b
 	return p
 }
 
 // Value returns the value of the pending row.
 func (p *Pending) Value() []byte {
-	b := binary.AppendUvarint(make([]byte, 0, 10+len(p.Consumer)), uint64(p.Time))
+	b := make([]byte, 0, len(turnMark)+1+turnLen+10+len(p.Consumer))
+	if p.HasTurn() {
+		released := byte(0)
+		if p.Released {
+			released = 1
+		}
+		b = p.Turn.append(append(append(b, turnMark...), released))
+	}
+	b = binary.AppendUvarint(b, uint64(p.Time))
 	return append(binary.AppendUvarint(b, uint64(p.Deliveries)), p.Consumer...)
 }

@@ -41,7 +41,7 @@ func (p *Purge) More() bool { return p.more }
 
 // News is what the changes of a key mean to the node that stores them. It is zero for a key of another type.
 type News struct {
-	// Quiet says that they give a waiting reader nothing to do: they add no entry and destroy no group.
+	// Quiet says that they give a waiting reader nothing to do: they add no entry, release no entry and destroy no group.
 	Quiet bool
 	// Trimmed says that the stream may have rows for a Purge.
 	Trimmed bool
@@ -64,6 +64,8 @@ func NewsOf(k *object.KeyState) (n News) {
 		case kind != object.SubStreamState:
 		case e.Sub[1] == SubGroup:
 			loud = loud || e.Dirty() && !shows
+		case e.Sub[1] == SubPending:
+			loud = loud || e.Dirty() && shows && PendingOf(e.Sub, e.Row.Value).Released
 		case e.Sub[1] == SubWriterRows && len(e.Sub) > len(baseSub()) && shows:
 			d := decoder{b: e.Row.Value}
 			_, _ = d.tally(), d.id()

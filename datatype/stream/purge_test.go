@@ -8,6 +8,9 @@ import (
 
 func TestNews(t *testing.T) {
 	group := GroupSub([]byte("g"))
+	pend := func(p Pending) func(*Stream, *object.Mutation) {
+		return func(_ *Stream, m *object.Mutation) { m.SetElement(0, new(Group).PendingSub(p.ID), p.Value()) }
+	}
 	for _, x := range []struct {
 		what   string
 		change func(s *Stream, m *object.Mutation)
@@ -17,6 +20,8 @@ func TestNews(t *testing.T) {
 		{"a deleted entry", func(s *Stream, m *object.Mutation) { s.Delete(m, ID{Ms: 1}) }, News{Quiet: true}},
 		{"a changed group", func(_ *Stream, m *object.Mutation) { m.SetElement(0, group, nil) }, News{Quiet: true}},
 		{"a destroyed group", func(_ *Stream, m *object.Mutation) { m.DropElement(0, group) }, News{}},
+		{"a claimed entry", pend(Pending{Turn: Turn{Clock: 2}}), News{Quiet: true}},
+		{"a released entry", pend(Pending{Turn: Turn{Clock: 2}, Released: true}), News{}},
 		{"a deleted key", func(_ *Stream, m *object.Mutation) { m.Delete(0) }, News{}},
 		{"a trim that leaves its row", func(s *Stream, m *object.Mutation) { s.Trim(m, ID{Ms: 1}) }, News{Quiet: true, Trimmed: true}},
 		{"a trim that drops its row", func(s *Stream, m *object.Mutation) { s.Trim(m, ID{Ms: 1}); s.Drop(m, ID{Ms: 1}) }, News{Quiet: true}},

@@ -12,6 +12,7 @@ const (
 	SubGroup      = 'g' // a group
 	SubOwned      = 'o' // a pending entry, by group, consumer and id
 	SubPending    = 'p' // a pending entry, by group and id
+	SubTimed      = 't' // a pending entry, by group and time of delivery
 	SubWriterRows = 'w' // the base row and the writer rows
 )
 

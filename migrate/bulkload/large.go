@@ -23,6 +23,7 @@ type largeKey struct {
 	client    *endpoint.Client
 	expiresAt int64
 	tempDir   string
+	toRondo   bool // the target is Rondo
 
 	measure  string // the command that returns the key's length
 	length   int64  // bytes, elements or entries that were written
@@ -43,7 +44,7 @@ func measureOf(t rdb.Type) string {
 func newLargeKey(l *Loader, first rdb.Record) *largeKey {
 	return &largeKey{
 		name: name{first.DB, first.Key}, ctx: l.ctx, client: l.target.Client(first.DB),
-		expiresAt: first.ExpiresAt, tempDir: l.options.TempDir, measure: measureOf(first.Value.Type),
+		expiresAt: first.ExpiresAt, tempDir: l.options.TempDir, measure: measureOf(first.Value.Type), toRondo: l.target.IsRondo(),
 	}
 }
 

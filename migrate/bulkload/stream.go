@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 	"strconv"
 
@@ -208,9 +209,13 @@ func (w *streamWriter) writeGroups() error {
 	})
 }
 
+// writeConsumer creates a consumer with its pending entries. Another server than Rondo may lack XNACK, so it gets the stand-in as a consumer.
 func (w *streamWriter) writeConsumer(group []byte, c rdb.Consumer, list *pendingList) error {
-	if err := w.queue(command{"XGROUP", "CREATECONSUMER", w.key, group, c.Name}, w.flush); err != nil {
-		return err
+	releases := c.IsStandIn() && w.toRondo
+	if !releases {
+		if err := w.queue(command{"XGROUP", "CREATECONSUMER", w.key, group, c.Name}, w.flush); err != nil {
+			return err
+		}
 	}
 	pending := make([]rdb.Pending, len(c.Owned))
 	for i, id := range c.Owned {
@@ -220,11 +225,15 @@ func (w *streamWriter) writeConsumer(group []byte, c rdb.Consumer, list *pending
 		}
 	}
 	for len(pending) > 0 { // entries that were delivered together are claimed together
-		first, args := pending[0], command{"XCLAIM", w.key, group, c.Name, 0}
+		first, ids := pending[0], command{}
 		for ; len(pending) > 0 && pending[0].DeliveredAt == first.DeliveredAt && pending[0].Deliveries == first.Deliveries; pending = pending[1:] {
-			args = append(args, idText(pending[0].ID))
+			ids = append(ids, idText(pending[0].ID))
 		}
-		if err := w.queue(append(args, "TIME", first.DeliveredAt, "RETRYCOUNT", first.Deliveries, "FORCE", "JUSTID"), w.flush); err != nil {
+		head, options := command{"XCLAIM", w.key, group, c.Name, 0}, command{"TIME", first.DeliveredAt, "JUSTID"}
+		if releases {
+			head, options = command{"XNACK", w.key, group, "FAIL", "IDS", len(ids)}, nil
+		}
+		if err := w.queue(slices.Concat(head, ids, options, command{"RETRYCOUNT", first.Deliveries, "FORCE"}), w.flush); err != nil {
 			return err
 		}
 	}

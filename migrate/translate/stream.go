@@ -4,13 +4,9 @@ import (
 	"slices"
 
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/resp/rdb"
 )
 
-const (
-	lostProducers = "Rondo has no idempotent XADD (IDMP). The entries were imported, but not the producers' ids and the settings of XCFGSET."
-	lostRelease   = "Rondo has no XNACK. Released entries stay pending, for a consumer named (released), and can be claimed at once."
-)
+const lostProducers = "Rondo has no idempotent XADD (IDMP). The entries were imported, but not the producers' ids and the settings of XCFGSET."
 
 type rewrite func(args [][]byte) (out [][]byte, lost string, err error)
 
@@ -21,8 +17,6 @@ func streamRewrite(name string) rewrite {
 		return addOrTrim
 	case "xdelex", "xackdel":
 		return deleteEntries
-	case "xnack":
-		return release
 	case "xcfgset", "xidmprecord":
 		return func([][]byte) ([][]byte, string, error) { return nil, lostProducers, nil }
 	}
@@ -92,21 +86,6 @@ repeat
 until #entries < 16
 return 0`
 
-// releaseLua takes the group, the mode, the delivery count or -1, 1 or 0 for FORCE, and the ids.
-const releaseLua = `
-for i = 5, #ARGV do
-  local id = string.find(ARGV[i], '-', 1, true) and ARGV[i] or ARGV[i] .. '-0'
-  local pending = redis.call('XPENDING', KEYS[1], ARGV[1], id, id, 1)[1]
-  if pending or ARGV[4] == '1' then
-    local count = ARGV[3]
-    if count == '-1' and ARGV[2] == 'fatal' then count = '9223372036854775807'
-    elseif count == '-1' and not pending then count = 0
-    elseif count == '-1' and ARGV[2] == 'silent' and pending[4] < 2^53 then count = math.max(pending[4] - 1, 0) end
-    redis.call('XCLAIM', KEYS[1], ARGV[1], '` + rdb.ReleasedConsumer + `', 0, id, 'TIME', 0, 'RETRYCOUNT', count, 'FORCE', 'JUSTID')
-  end
-end
-return 0`
-
 func isPolicy(arg []byte) bool { return isAny(arg, "keepref", "delref", "acked") }
 
 // addOrTrim rewrites XADD and XTRIM. A master turns an approximate trim into an exact trim but leaves its LIMIT, which a replica ignores.
@@ -169,28 +148,6 @@ func deleteEntries(args [][]byte) ([][]byte, string, error) {
 		return slices.Concat(words("XDEL"), args[1:2], ids), "", nil
 	}
 	return eval(deleteLua, args[1], words(policy), group, ids), "", nil
-}
-
-// release rewrites XNACK. In Rondo every pending entry has a consumer. The entry cannot stay with its old one, because
-// XGROUP DELCONSUMER would then drop it.
-func release(args [][]byte) ([][]byte, string, error) {
-	ids, options, ok := cutIDs(args[min(4, len(args)):])
-	if !ok || !isAny(args[3], "silent", "fail", "fatal") {
-		return nil, "", errArguments
-	}
-	count, force := "-1", "0"
-	for i := 0; i < len(options); i++ {
-		switch {
-		case isAny(options[i], "force"):
-			force = "1"
-		case isAny(options[i], "retrycount") && i+1 < len(options):
-			i++
-			count = string(options[i])
-		default:
-			return nil, "", errArguments
-		}
-	}
-	return eval(releaseLua, args[1], args[2:3], words(resp.Lower(args[3]), count, force), ids), lostRelease, nil
 }
 
 // cutIDs separates "IDS n id..." from the options before and after it.

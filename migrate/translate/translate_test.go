@@ -13,7 +13,7 @@ func split(line string) [][]byte { return bytes.Fields([]byte(line)) }
 
 // show names a script instead of printing it. The black-box tests of the replay run the scripts.
 func show(args [][]byte) string {
-	scripts := strings.NewReplacer(deleteLua, "delete", trimLua, "trim", releaseLua, "release", compareLua, "compare", moveLua, "move")
+	scripts := strings.NewReplacer(deleteLua, "delete", trimLua, "trim", compareLua, "compare", moveLua, "move")
 	return scripts.Replace(string(bytes.Join(args, []byte(" "))))
 }
 
@@ -29,7 +29,7 @@ func TestCommand(t *testing.T) {
 		{"XADD k ACKED MAXLEN = 2 1-1 a b", "EVAL trim 1 k acked maxlen 2 1-1 a b", ""},
 		{"XDELEX k IDS 2 1-1 2-2 KEEPREF", "XDEL k 1-1 2-2", ""},
 		{"XACKDEL k ids DELREF IDS 1 1-1", "EVAL delete 1 k delref 1 ids 1-1", ""},
-		{"XNACK k g FAIL IDS 1 4-0 RETRYCOUNT 3 FORCE", "EVAL release 1 k g fail 3 1 4-0", lostRelease},
+		{"XNACK k g FAIL IDS 1 4-0 RETRYCOUNT 3 FORCE", "XNACK k g FAIL IDS 1 4-0 RETRYCOUNT 3 FORCE", ""},
 		{"XCFGSET k IDMP-DURATION 1", "", lostProducers},
 		{"JSON.SET k $ [1,0.1] FPHA FP16 NX", "JSON.SET k $ [1.0,0.0999755859375] NX", ""},
 		{"JSON.SET k $ [1] XX FORMAT JSON", "JSON.SET k $ [1] XX", ""},

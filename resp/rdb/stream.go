@@ -83,6 +83,9 @@ const Nobody = -1
 // ReleasedConsumer owns the entries that XNACK has released. In Redis such an entry has no consumer, which a Stream cannot express.
 const ReleasedConsumer = "(released)"
 
+// IsStandIn reports whether the consumer only stands for the released entries. A client's consumer of that name has been seen.
+func (c *Consumer) IsStandIn() bool { return c.SeenAt == 0 && string(c.Name) == ReleasedConsumer }
+
 // streamReader is one pass over a stream. A later version of streams has a higher kind.
 type streamReader struct {
 	*Reader
@@ -92,7 +95,6 @@ type streamReader struct {
 	s           *Stream // the stream, or its current part
 	count       uint64  // of the entries
 	first, last ID      // of the entries
-	hasReleased bool
 }
 
 func (r *streamReader) id() ID    { return ID{r.length(), r.length()} }
@@ -249,10 +251,6 @@ func (r *streamReader) released(g *Group, unowned *int64) {
 		if i == 0 {
 			r.addConsumer(g, c)
 		}
-		if i == 0 && r.out != nil && !r.hasReleased {
-			r.out.notice("Entries that XNACK has released stay pending, for a consumer named " + ReleasedConsumer + ".")
-		}
-		r.hasReleased = true
 		r.owned(g, &c, unowned)
 	}
 }

@@ -124,7 +124,7 @@ func TestReleasedEntriesGetAConsumer(t *testing.T) {
 		checkRoundTrip(t, v)
 		file := []byte("REDIS0014" + body[:1] + "\x01k" + body[1:] + endOfFile)
 		got := strings.Join(listing(readAll(inTinyParts(file))), "; ")
-		if !strings.Contains(got, c.want) || !strings.Contains(got, "XNACK") {
+		if !strings.Contains(got, c.want) {
 			t.Errorf("in parts: got %s, want %s", got, c.want)
 		}
 	}

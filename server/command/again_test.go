@@ -45,6 +45,7 @@ const everyCommand = `getbit page 40001; bitcount page; bitcount page -30000 -20
 	xgroup destroy x g; xgroup createconsumer x g d; xgroup delconsumer x g c; xreadgroup group g d count 3 streams x >
 	xreadgroup group g c count 3 streams x 0; xack x g 5 50; xclaim x g d 0 5 50 idle 7; xautoclaim x g d 0 0 count 3; xpending x g
 	xpending x g - + 3 c; xinfo groups x; xinfo consumers x g; xdelex x delref ids 2 5 50; xackdel x g acked ids 2 5 50
+	xnack x g silent ids 2 5 400 force; xreadgroup group g d count 3 claim 0 streams x >
 	xtrim x delref minid 30; xadd x acked maxlen 5 900-* f v
 	json.get j o a; json.mget j to $.o.n; json.type j o; json.resp j o; json.strlen j s; json.arrlen j a; json.objlen j o; json.objkeys j
 	json.arrindex j a 600; json.debug memory j o; json.set j o {"x":[]}; json.set j $ [1]; json.mset to $ {} to x 1 j o 2; json.del j o

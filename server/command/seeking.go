@@ -242,6 +242,12 @@ func (r KeyRows) Set(sub, value []byte) {
 	r.Change(object.Change{Key: r.Key, SetElement: true, Sub: sub, Bytes: value})
 }
 
+// Add writes an empty element without reading it. REQUIRES: no other write has used its name, which may therefore depend on the clock.
+func (r KeyRows) Add(sub []byte) {
+	r.rows[namedElement{r.Key, string(sub)}] = soughtRow{written: r.round, write: len(r.Writes)}
+	r.Writes = append(r.Writes, object.Change{Key: r.Key, SetElement: true, Sub: sub})
+}
+
 // Drop deletes an element.
 func (r KeyRows) Drop(sub []byte) { r.Change(object.Change{Key: r.Key, DropElement: true, Sub: sub}) }
 

@@ -22,8 +22,11 @@ type laterEpoch struct{ streamEpoch }
 func NewLaterEpoch(of Successor, port Port, seed uint64, number int) Epoch {
 	s := newLaterEpoch(port, seed, number)
 	kinds := []func() []string{s.prepare, s.prepare, s.show, s.show, s.compare, s.increment, s.increment, s.fields, s.fields, s.others, s.scores, s.waits}
-	if number%2 == 1 {
+	switch number % 3 {
+	case 1:
 		kinds = []func() []string{s.feed, s.feed, s.feed, s.deleteEntries, s.deleteEntries, s.trimEntries, s.showEntries, s.lastEntries}
+	case 2:
+		kinds = []func() []string{s.feedClaims, s.feedClaims, s.feedClaims, s.claimIdle, s.claimIdle, s.release, s.release, s.showPending}
 	}
 	if of == Valkey {
 		kinds = []func() []string{s.prepare, s.show, s.ofValkey, s.ofValkey, s.scores}
@@ -206,6 +209,50 @@ func (s *laterEpoch) showEntries() []string {
 	key, group := s.tag+"6", s.of("g", "h")
 	return pick(s.generator, [][]string{
 		{"XRANGE", key, "-", "+"}, {"XLEN", key}, {"XPENDING", key, group}, {"XREADGROUP", "GROUP", group, "a", "STREAMS", key, "0"},
+	})
+}
+
+// feedClaims changes the entries and the group that claimIdle and release meet. Only those two make entries pending, since Rondo does not
+// know the order of deliveries within one millisecond before a group's first CLAIM.
+func (s *laterEpoch) feedClaims() []string {
+	key := s.tag + "6"
+	if s.chance(40) {
+		s.nowMs++
+		return []string{"XADD", key, strconv.FormatUint(s.nowMs, 10), "f", "v"}
+	}
+	if s.chance(8) {
+		return pick(s.generator, [][]string{{"XGROUP", "DESTROY", key, "g"}, {"XGROUP", "SETID", key, "g", s.entryID()}, {"XTRIM", key, "MAXLEN", "4"}})
+	}
+	return pick(s.generator, [][]string{
+		{"XGROUP", "CREATE", key, "g", "0", "MKSTREAM"}, {"XACK", key, "g", s.entryID()}, {"XDEL", key, s.entryID()},
+		{"XGROUP", "DELCONSUMER", key, "g", s.consumer()}, {"XAUTOCLAIM", key, "g", s.consumer(), "1000000", s.entryID(), "COUNT", "2"},
+		{"XCLAIM", key, "g", s.consumer(), s.of("0", "1000000"), s.entryID(), s.entryID(), "TIME", s.of("0", "1000", "2000")},
+		{"XCLAIM", key, "g", s.consumer(), "1000000", s.entryID(), "JUSTID"},
+	})
+}
+
+func (s *laterEpoch) claimIdle() []string {
+	key := s.tag + "6"
+	streams := pick(s.generator, [][]string{{key, ">"}, {key, ">"}, {key, ">"}, {key, "0"}, {key, key, ">", ">"}})
+	return slices.Concat([]string{"XREADGROUP", "GROUP", "g", s.consumer(), "CLAIM", s.idle()},
+		s.maybe(70, "COUNT", s.of("1", "2", "5")), s.maybe(15, "NOACK"), []string{"STREAMS"}, streams)
+}
+
+func (s *laterEpoch) release() []string {
+	n := s.some(3)
+	args := slices.Concat([]string{"XNACK", s.tag + "6", "g", s.of("SILENT", "silent", "FAIL", "FAIL", "FATAL")}, s.maybe(10, "FORCE"),
+		[]string{"IDS", strconv.Itoa(n)}, severalOf(s.entryID, n), s.maybe(20, "RETRYCOUNT", s.of("0", "7")), s.maybe(20, "FORCE"))
+	if s.chance(12) {
+		args[2+s.rnd.IntN(len(args)-2)] = s.of("0", "9", "-1", "+", "x", "IDS", "FORCE", "RETRYCOUNT")
+	}
+	return args
+}
+
+func (s *laterEpoch) showPending() []string {
+	key := s.tag + "6"
+	return pick(s.generator, [][]string{
+		{"XPENDING", key, "g"}, {"XPENDING", key, "g", "-", "+", "100"}, {"XPENDING", key, "g", "IDLE", "1000000", "-", "+", "100"},
+		{"XPENDING", key, "g", "-", "+", "100", s.consumer()}, {"XINFO", "CONSUMERS", key, "g"},
 	})
 }
 

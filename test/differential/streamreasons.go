@@ -13,7 +13,7 @@ func streamReasons() []Reason {
 			return e.is("XADD") && slices.Contains(e.Args, "*") && e.sameKind() && nearIDs(e.Redis.Text, e.Rondo.Text)
 		}},
 		{Name: "stream-idle", Text: "idle times and delivery times, a few seconds apart", Match: func(e Exchange) bool {
-			return e.is("XPENDING", "XINFO") && alikeButTimes(e.Redis, e.Rondo)
+			return e.is("XPENDING", "XINFO", "XREADGROUP") && alikeButTimes(e.Redis, e.Rondo)
 		}},
 		{Name: "stream-fields", Text: "XINFO: Rondo has no radix tree, and has the fields inactive and active-time of Redis 7.2", Match: func(e Exchange) bool {
 			return e.is("XINFO") && alikeButTimes(commonFields(e.Redis), commonFields(e.Rondo))

@@ -205,8 +205,8 @@ func TestFilesThatAreUnusual(t *testing.T) {
 			query: "EVAL return(table.concat(redis.call('LRANGE','l',0,-1))..redis.call('PEXPIRETIME','l')) 0", reply: "ba4000000000000",
 		},
 		"XNACK": {
-			data: string(aofOf("XADD x 1-1 f v; XGROUP CREATE x g 0; XCLAIM x g c 0 1-1 RETRYCOUNT 5 FORCE; XNACK x g SILENT IDS 1 1-1; XGROUP DELCONSUMER x g c")),
-			says: "no XNACK", query: "EVAL return(table.concat(redis.call('XPENDING','x','g','IDLE',1e9,'-','+',1)[1],'',4)) 0", reply: "4",
+			data:  string(aofOf("XADD x 1-1 f v; XGROUP CREATE x g 0; XCLAIM x g c 0 1-1 RETRYCOUNT 5 FORCE; XNACK x g SILENT IDS 1 1-1; XGROUP DELCONSUMER x g c")),
+			query: "EVAL return(table.concat(redis.call('XPENDING','x','g','IDLE',1e9,'-','+',1)[1],'',4)) 0", reply: "4",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

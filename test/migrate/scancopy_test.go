@@ -101,7 +101,7 @@ func TestEntriesThatXNACKHasReleased(t *testing.T) {
 	for _, flags := range []string{"--flush", "--flush --scan"} {
 		s.once(true, "Compared 2 keys", flags)
 		for _, key := range []string{"small", "large"} {
-			s.expect(0, "XPENDING "+key+" g", "[3 1-1 3-1 [[(released) 2] [ann 1]]]")
+			s.expect(0, "XPENDING "+key+" g", "[3 1-1 3-1 [[ann 1]]]")
 			s.expect(0, "XAUTOCLAIM "+key+" g bob 3600000 0 JUSTID", "[0-0 [1-1 3-1] []]")
 		}
 	}

@@ -122,6 +122,7 @@ func Events(r *request.Call, o *local.Options) (*outbox.Events, error) {
 func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
+	x.In.Upgrading = !o.UpgradeFinished()
 	x.In.MayPage, x.MayFill, x.In.LastValues = o.MayPage, fillAllowed, nil
 	if f := o.Outbox.Filter(); f != nil && f.ValueBytes > 0 {
 		x.In.LastValues = f

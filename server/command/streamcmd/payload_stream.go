@@ -53,7 +53,7 @@ func exportGroup(k *object.KeyState, g stream.Group) rdb.Group {
 	}
 	var pending []stream.Pending
 	for sub, value := range k.InRun(rowsIn(g.Members(stream.SubPending))) {
-		p := stream.PendingOf(sub, value)
+		p := exportedPending(sub, value)
 		// One side of a split can delete a consumer while the other delivers to it. In a payload every pending entry needs its consumer.
 		if at, found := find(p.Consumer); !found {
 			out.Consumers = slices.Insert(out.Consumers, at, rdb.Consumer{Name: p.Consumer, SeenAt: p.Time, ActiveAt: p.Time})
@@ -65,6 +65,15 @@ func exportGroup(k *object.KeyState, g stream.Group) rdb.Group {
 		out.Pending = append(out.Pending, rdb.Pending{ID: rdb.ID(p.ID), Consumer: at, DeliveredAt: p.Time, Deliveries: uint64(p.Deliveries)})
 	}
 	return out
+}
+
+// exportedPending decodes a pending row. It gives a released entry to the stand-in, so that servers without XNACK can load the stream.
+func exportedPending(sub, value []byte) stream.Pending {
+	p := stream.PendingOf(sub, value)
+	if p.Released {
+		p.Consumer = []byte(rdb.ReleasedConsumer)
+	}
+	return p
 }
 
 // streamRows returns how many rows importStream writes.
@@ -96,20 +105,31 @@ func importStream(in *object.Input, m *object.Mutation, v *rdb.Value) {
 		s.Add(m, stream.ID(e.ID), e.Fields)
 	}
 	s.Set(m, stream.State{Last: stream.ID(from.LastID), Deleted: stream.ID(from.MaxDeletedID), Added: from.EntriesAdded})
-	for _, group := range from.Groups {
-		g := stream.NewGroup(group.Name, in.Rand, stream.ID(group.LastID), group.EntriesRead)
-		m.SetElement(0, stream.GroupSub(g.Name), g.Value())
-		for _, consumer := range group.Consumers {
+	for i := range from.Groups {
+		importGroup(in, m, &from.Groups[i])
+	}
+}
+
+// importGroup writes a group. During an upgrade, the stand-in for released entries becomes an ordinary consumer.
+func importGroup(in *object.Input, m *object.Mutation, from *rdb.Group) {
+	g := stream.NewGroup(from.Name, in.Rand, stream.ID(from.LastID), from.EntriesRead)
+	m.SetElement(0, stream.GroupSub(g.Name), g.Value())
+	releases := func(c *rdb.Consumer) bool { return c.IsStandIn() && !in.Upgrading }
+	for _, consumer := range from.Consumers {
+		if !releases(&consumer) {
 			c := stream.Consumer{Name: consumer.Name, Seen: consumer.SeenAt, Active: consumer.ActiveAt}
 			m.SetElement(0, g.ConsumerSub(c.Name), c.Value())
 		}
-		for _, pending := range group.Pending {
-			p := stream.Pending{
-				ID: stream.ID(pending.ID), Consumer: group.Consumers[pending.Consumer].Name,
-				Time: pending.DeliveredAt, Deliveries: int64(pending.Deliveries),
-			}
-			m.SetElement(0, g.PendingSub(p.ID), p.Value())
+	}
+	for _, pending := range from.Pending {
+		p := stream.Pending{ID: stream.ID(pending.ID), Deliveries: int64(pending.Deliveries)}
+		if owner := &from.Consumers[pending.Consumer]; releases(owner) {
+			p.Released, p.Turn = true, stream.Turn{Clock: in.Stamp.HLC}
+			m.SetElement(0, g.TimedSub(&p), nil)
+		} else {
+			p.Consumer, p.Time = owner.Name, pending.DeliveredAt
 			m.SetElement(0, g.OwnedSub(p.Consumer, p.ID), nil)
 		}
+		m.SetElement(0, g.PendingSub(p.ID), p.Value())
 	}
 }

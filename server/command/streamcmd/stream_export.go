@@ -85,7 +85,7 @@ func (s *exportedState) group(g *stream.Group) rdb.LongGroup {
 	pending := s.members[string(g.Members(stream.SubPending).Lo)]
 	for _, row := range pending.Rows {
 		// The consumer was created after the consumers were read, or deleted on the other side of a split.
-		if p := stream.PendingOf(row.Sub, row.Value); consumers[string(p.Consumer)].Name == nil {
+		if p := exportedPending(row.Sub, row.Value); consumers[string(p.Consumer)].Name == nil {
 			consumers[string(p.Consumer)] = rdb.Consumer{Name: append([]byte{}, p.Consumer...), SeenAt: p.Time}
 		}
 	}
@@ -94,7 +94,7 @@ func (s *exportedState) group(g *stream.Group) rdb.LongGroup {
 	out.Consumers = slices.SortedFunc(maps.Values(consumers), func(a, b rdb.Consumer) int { return bytes.Compare(a.Name, b.Name) })
 	out.Pending = func(yield func(rdb.Pending) bool) {
 		for _, row := range pending.Rows {
-			p := stream.PendingOf(row.Sub, row.Value)
+			p := exportedPending(row.Sub, row.Value)
 			at, _ := slices.BinarySearchFunc(out.Consumers, p.Consumer, func(c rdb.Consumer, name []byte) int { return bytes.Compare(c.Name, name) })
 			if !yield(rdb.Pending{ID: rdb.ID(p.ID), Consumer: at, DeliveredAt: p.Time, Deliveries: uint64(p.Deliveries)}) {
 				return

@@ -125,18 +125,34 @@ func (g *group) pending(id stream.ID) (stream.Pending, bool) {
 	return stream.PendingOf(sub, value), true
 }
 
-// putPending stores a pending entry in place of the one with its id.
+// putPending stores a pending entry in place of the one with its id. It gives the entry a new turn, or none.
 func (g *group) putPending(p stream.Pending) {
-	if old, found := g.pending(p.ID); found && !bytes.Equal(old.Consumer, p.Consumer) {
+	old, found := g.pending(p.ID)
+	if found && !old.Released && !p.OwnedBy(old.Consumer) {
 		g.Drop(g.OwnedSub(old.Consumer, p.ID))
 	}
+	if old.HasTurn() {
+		g.Drop(g.TimedSub(&old))
+	}
+	p.Turn = stream.Turn{}
+	if g.Timed || p.Released {
+		p.Turn = stream.Turn{Clock: g.In.Stamp.HLC, Number: uint32(len(g.Writes))}
+		g.Add(g.TimedSub(&p))
+	}
 	g.Set(g.PendingSub(p.ID), p.Value())
-	g.Set(g.OwnedSub(p.Consumer, p.ID), nil)
+	if !p.Released {
+		g.Set(g.OwnedSub(p.Consumer, p.ID), nil)
+	}
 }
 
 func (g *group) dropPending(p stream.Pending) {
 	g.Drop(g.PendingSub(p.ID))
-	g.Drop(g.OwnedSub(p.Consumer, p.ID))
+	if !p.Released {
+		g.Drop(g.OwnedSub(p.Consumer, p.ID))
+	}
+	if p.HasTurn() {
+		g.Drop(g.TimedSub(&p))
+	}
 }
 
 // ack acknowledges an entry, and reports whether it was pending.
@@ -174,9 +190,9 @@ func (g *group) selectPending(f pendingFilter) (found []stream.Pending, stale []
 				p, there = g.pending(p.ID)
 			}
 			switch {
-			case f.owned && (!there || !bytes.Equal(p.Consumer, f.consumer)):
+			case f.owned && (!there || !p.OwnedBy(f.consumer)):
 				stale = append(stale, p.ID)
-			case f.minIdle <= 0 || g.In.Now()-p.Time >= f.minIdle:
+			case p.IdleFor(f.minIdle, g.In.Now()):
 				if found = append(found, p); len(found) == f.most {
 					return found, stale
 				}
@@ -194,8 +210,8 @@ const maxBatch = 1 << 28
 
 func batchOf(count int64) int { return int(min(count, maxBatch)) }
 
-// dropStale removes stale owned rows of a consumer. It keeps a row whose pending row may still be on its way from another replica.
-func (g *group) dropStale(consumer []byte, ids []stream.ID) {
+// mayBeEarly reports whether the pending row of an owned or timed row may still be on its way from another replica.
+func (g *group) mayBeEarly(sub []byte) bool {
 	k := g.State()
 	stampOf := func(sub []byte) object.Stamp {
 		if i, found := k.FindElement(sub); found {
@@ -203,9 +219,15 @@ func (g *group) dropStale(consumer []byte, ids []stream.ID) {
 		}
 		return object.Stamp{}
 	}
+	stamp := stampOf(sub)
+	return !g.In.Alone && stamp.HLC > k.Forgotten && stampOf(g.PendingSub(stream.PendingID(sub))).Before(stamp)
+}
+
+// dropStale removes stale owned rows of a consumer.
+func (g *group) dropStale(consumer []byte, ids []stream.ID) {
 	for _, id := range ids {
 		sub := g.OwnedSub(consumer, id)
-		if owned := stampOf(sub); !g.In.Alone && owned.HLC > k.Forgotten && stampOf(g.PendingSub(id)).Before(owned) {
+		if g.mayBeEarly(sub) {
 			continue
 		}
 		g.Drop(sub)

@@ -31,13 +31,10 @@ func newClaim(args [][]byte, command string) (claim, resp.Error) {
 	return c, ""
 }
 
-func (c *claim) due(p *stream.Pending, now int64) bool {
-	return c.minIdle <= 0 || now-p.Time >= c.minIdle
-}
-
 // take gives a pending entry to the consumer, and returns the reply for it.
 func (c *claim) take(g *group, p stream.Pending, e *stream.Entry) resp.Value {
 	now := g.In.Now()
+	p.Released = false
 	if p.Consumer, p.Time = c.consumer, c.time; c.idle {
 		p.Time = now - c.time
 	}
@@ -48,7 +45,7 @@ func (c *claim) take(g *group, p stream.Pending, e *stream.Entry) resp.Value {
 	case c.deliveries >= 0:
 		p.Deliveries = c.deliveries
 	case !c.justID:
-		p.Deliveries++
+		p.CountDelivery()
 	}
 	if g.putPending(p); c.justID {
 		return idReply(p.ID)
@@ -81,7 +78,7 @@ func (c *claim) parseOptions(args [][]byte) resp.Error {
 				return errStreamID
 			}
 		default:
-			return resp.UnknownClaimOption(word)
+			return resp.UnknownStreamOption("XCLAIM", word)
 		}
 		if !ok {
 			return resp.InvalidArgument(name+" option", "XCLAIM")
@@ -108,7 +105,7 @@ func parseClaim(args [][]byte, db uint8) (command.Op, resp.Value) {
 			switch e, exists := entryOf(g.KeyRows, s, id); {
 			case pending && !exists:
 				g.dropPending(p)
-			case pending && c.due(&p, g.In.Now()):
+			case pending && p.IdleFor(c.minIdle, g.In.Now()):
 				claimed = append(claimed, c.take(g, p, &e))
 			case !pending && exists && c.force:
 				p.Deliveries = 1
@@ -170,7 +167,7 @@ func (o *autoClaim) eval(g *group) resp.Value {
 	attempts = min(attempts, len(found))
 	// An entry that the view lacks looks deleted, and would end the loop below too early. So this loop asks for all entries at once.
 	for i, due := 0, 0; i < attempts && due < o.count; i++ {
-		if entryOf(g.KeyRows, s, found[i].ID); o.due(&found[i], now) {
+		if entryOf(g.KeyRows, s, found[i].ID); found[i].IdleFor(o.minIdle, now) {
 			due++
 		}
 	}
@@ -184,7 +181,7 @@ func (o *autoClaim) eval(g *group) resp.Value {
 		case !exists:
 			g.dropPending(found[i])
 			deleted = append(deleted, idReply(found[i].ID))
-		case o.due(&found[i], now):
+		case found[i].IdleFor(o.minIdle, now):
 			claimed = append(claimed, o.take(g, found[i], &e))
 		}
 	}

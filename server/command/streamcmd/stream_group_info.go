@@ -17,25 +17,56 @@ type countedConsumer struct {
 	entries []stream.Pending // nil if they were only counted
 }
 
-// census returns the group's consumers, sorted by name, and the number of its pending entries. The owner of a pending entry is a consumer
-// even if the other side of a split has deleted it.
-func (g *group) census() (consumers []countedConsumer, pending int64) {
+// census is the consumers of a group, and the numbers of its pending entries.
+type census struct {
+	consumers []countedConsumer // sorted by name
+	pending   int64
+	released  int64 // of pending
+}
+
+// census counts the group. The owner of a pending entry is a consumer even if the other side of a split has deleted it.
+func (g *group) census() census {
+	var consumers []countedConsumer
 	for _, row := range g.All(g.Members(stream.SubConsumer)) {
 		consumers = append(consumers, countedConsumer{Consumer: g.ConsumerOf(row.Name, row.Value)})
 	}
-	span := g.Members(stream.SubPending)
-	pending = g.Count(span)
-	if pending > int64(countCost*(len(consumers)+1)) {
-		if counted, ok := g.countOwned(consumers, pending); ok {
-			return counted, pending
+	pending := g.Count(g.Members(stream.SubPending))
+	if pending > int64(countCost*(len(consumers)+2)) {
+		if c, ok := g.countOwned(consumers, pending); ok {
+			return c
 		}
 	}
 	if g.Lacking() {
-		return nil, 0
+		return census{}
 	}
-	rows := g.All(span)
+	return g.readOwners(consumers)
+}
+
+// countCost is how many pending entries can be read for the cost of asking for one count.
+const countCost = 4
+
+// countOwned is census by the numbers of owned and released rows. It returns false if a split has left stale rows or owners without a
+// consumer row. Each pending entry has one of these rows, so either case makes the sums differ.
+func (g *group) countOwned(consumers []countedConsumer, pending int64) (c census, ok bool) {
+	c = census{consumers: slices.Clone(consumers), pending: pending, released: g.Count(g.Released())}
+	sum := int64(0)
+	for i := range c.consumers {
+		c.consumers[i].pending = g.Count(g.Owned(c.consumers[i].Name))
+		sum += c.consumers[i].pending
+	}
+	owned := g.Count(g.Members(stream.SubOwned))
+	return c, sum == owned && owned+c.released == pending
+}
+
+// readOwners is census by the pending rows.
+func (g *group) readOwners(consumers []countedConsumer) census {
+	rows, released := g.All(g.Members(stream.SubPending)), int64(0)
 	for _, row := range rows {
 		p := stream.PendingOf(row.Name, row.Value)
+		if p.Released {
+			released++
+			continue
+		}
 		i, known := slices.BinarySearchFunc(consumers, p.Consumer, func(c countedConsumer, name []byte) int { return bytes.Compare(c.Name, name) })
 		if !known {
 			consumers = slices.Insert(consumers, i, countedConsumer{Consumer: stream.Consumer{Name: p.Consumer, Seen: p.Time, Active: p.Time}})
@@ -43,23 +74,7 @@ func (g *group) census() (consumers []countedConsumer, pending int64) {
 		consumers[i].pending++
 		consumers[i].entries = append(consumers[i].entries, p)
 	}
-	return consumers, int64(len(rows))
-}
-
-// countCost is how many pending entries can be read for the cost of asking for one count.
-const countCost = 4
-
-// countOwned is census by the numbers of owned rows. It returns false if a split has left stale rows or owners without a consumer row.
-// Each pending entry has its owned row, so either case makes two of the three sums differ.
-func (g *group) countOwned(consumers []countedConsumer, pending int64) (counted []countedConsumer, ok bool) {
-	counted = slices.Clone(consumers)
-	sum := int64(0)
-	for i := range counted {
-		counted[i].pending = g.Count(g.Owned(counted[i].Name))
-		sum += counted[i].pending
-	}
-	owned := g.Count(g.Members(stream.SubOwned))
-	return counted, sum == pending && owned == pending
+	return census{consumers: consumers, pending: int64(len(rows)), released: released}
 }
 
 // parsePending parses XPENDING: https://redis.io/commands/xpending
@@ -78,7 +93,11 @@ func parsePending(args [][]byte, db uint8) (command.Op, resp.Value) {
 		found, _ := g.selectPending(f)
 		replies := make([]resp.Value, len(found))
 		for i, p := range found {
-			replies[i] = resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(max(g.In.Now()-p.Time, 0)), resp.Int(p.Deliveries))
+			idle := max(g.In.Now()-p.Time, 0)
+			if p.Released {
+				idle = -1
+			}
+			replies[i] = resp.Array(idReply(p.ID), resp.Bulk(p.Consumer), resp.Int(idle), resp.Int(p.Deliveries))
 		}
 		return resp.Array(replies...)
 	}), resp.Value{}
@@ -112,19 +131,19 @@ func parsePendingFilter(args [][]byte) (f pendingFilter, bad resp.Error) {
 }
 
 func pendingSummary(g *group) resp.Value {
-	consumers, pending := g.census()
+	counts := g.census()
 	span := g.Members(stream.SubPending)
 	first, last := g.Scan(object.Run{From: span.Lo, To: span.Hi, Most: 1}), g.Scan(object.Run{From: span.Lo, To: span.Hi, Most: 1, Last: true})
 	if len(first) == 0 || len(last) == 0 {
 		return resp.Array(resp.Int(0), resp.Nil(), resp.Nil(), resp.NilArray())
 	}
 	var owners []resp.Value
-	for _, c := range consumers {
+	for _, c := range counts.consumers {
 		if c.pending > 0 {
 			owners = append(owners, resp.Array(resp.Bulk(c.Name), resp.Bulk(resp.AppendInt(nil, c.pending))))
 		}
 	}
-	return resp.Array(resp.Int(pending), idReply(stream.PendingID(first[0].Name)), idReply(stream.PendingID(last[0].Name)), resp.Array(owners...))
+	return resp.Array(resp.Int(counts.pending), idReply(stream.PendingID(first[0].Name)), idReply(stream.PendingID(last[0].Name)), resp.Array(owners...))
 }
 
 // describeGroups returns a map for each group of the stream, sorted by name. describe adds the fields behind the name.
@@ -163,9 +182,9 @@ func parseInfoGroups(args [][]byte, db uint8) (command.Op, resp.Value) {
 	return onGroups(args[2], db, resp.ErrNoSuchKey.Value(), func(r command.KeyRows) resp.Value {
 		s := r.Open()
 		return describeGroups(r, func(g *group, f *resp.Fields) {
-			consumers, pending := g.census()
-			f.Int("consumers", int64(len(consumers)))
-			f.Int("pending", pending)
+			counts := g.census()
+			f.Int("consumers", int64(len(counts.consumers)))
+			f.Int("pending", counts.pending)
 			g.addProgress(f, s)
 		})
 	}).WithEntries(), resp.Value{}
@@ -174,7 +193,7 @@ func parseInfoGroups(args [][]byte, db uint8) (command.Op, resp.Value) {
 // parseInfoConsumers parses XINFO CONSUMERS: https://redis.io/commands/xinfo-consumers
 func parseInfoConsumers(args [][]byte, db uint8) (command.Op, resp.Value) {
 	return onGroup(args[2:], db, noGroupOr(resp.ErrNoSuchKey), func(g *group) resp.Value {
-		consumers, _ := g.census()
+		consumers := g.census().consumers
 		replies := make([]resp.Value, len(consumers))
 		for i, c := range consumers {
 			inactive := int64(stream.Unknown)
@@ -195,24 +214,29 @@ func parseInfoConsumers(args [][]byte, db uint8) (command.Op, resp.Value) {
 // groupsInFull returns the groups as XINFO STREAM FULL shows them, with up to most pending entries in each list; 0 for all.
 func groupsInFull(r command.KeyRows, s *stream.Stream, most int) resp.Value {
 	return describeGroups(r, func(g *group, f *resp.Fields) {
-		consumers, pending := g.census()
+		counts := g.census()
 		g.addProgress(f, s)
-		g.addPending(f, pending, nil, pendingFilter{to: stream.MaxID(), most: most})
-		replies := make([]resp.Value, len(consumers))
-		for i, c := range consumers {
+		f.Int("pel-count", counts.pending)
+		if counts.released > 0 { // some client libraries from before XNACK refuse a field that they do not know
+			f.Int("nacked-count", counts.released)
+		}
+		f.Add("pending", g.firstPending(counts.pending, nil, pendingFilter{to: stream.MaxID(), most: most}))
+		replies := make([]resp.Value, len(counts.consumers))
+		for i, c := range counts.consumers {
 			var own resp.Fields
 			own.Add("name", resp.Bulk(c.Name))
 			own.Int("seen-time", c.Seen)
 			own.Int("active-time", c.Active)
-			g.addPending(&own, c.pending, c.entries, pendingFilter{to: stream.MaxID(), most: most, owned: true, consumer: c.Name})
+			own.Int("pel-count", c.pending)
+			own.Add("pending", g.firstPending(c.pending, c.entries, pendingFilter{to: stream.MaxID(), most: most, owned: true, consumer: c.Name}))
 			replies[i] = resp.Map(own...)
 		}
 		f.Add("consumers", resp.Array(replies...))
 	})
 }
 
-// addPending adds the number of some pending entries, and the first of them. found has all of them, or is nil if they are yet to be read.
-func (g *group) addPending(f *resp.Fields, count int64, found []stream.Pending, filter pendingFilter) {
+// firstPending returns the first of count pending entries. found has all of them, or is nil if they are yet to be read.
+func (g *group) firstPending(count int64, found []stream.Pending, filter pendingFilter) resp.Value {
 	if count > 0 && found == nil {
 		found, _ = g.selectPending(filter)
 	}
@@ -227,8 +251,7 @@ func (g *group) addPending(f *resp.Fields, count int64, found []stream.Pending, 
 		}
 		replies[i] = resp.Array(fields...)
 	}
-	f.Int("pel-count", count)
-	f.Add("pending", resp.Array(replies...))
+	return resp.Array(replies...)
 }
 
 // defaultFullCount is the COUNT of XINFO STREAM FULL, as the command's page says.

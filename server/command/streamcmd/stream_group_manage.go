@@ -114,7 +114,7 @@ func parseGroupDestroy(args [][]byte, db uint8) (command.Op, resp.Value) {
 			return resp.Int(0)
 		}
 		var rows []command.Element
-		for _, kind := range []byte{stream.SubConsumer, stream.SubOwned, stream.SubPending} {
+		for _, kind := range []byte{stream.SubConsumer, stream.SubOwned, stream.SubPending, stream.SubTimed} {
 			rows = append(rows, r.All(stream.MembersEver(name, kind))...)
 		}
 		for _, row := range rows {

@@ -47,6 +47,9 @@ func (r *StreamRead) Delivers(i int) bool {
 }
 
 func (o *readGroup) eval(s *command.Seeking) resp.Value {
+	if o.Claims && s.In.Upgrading {
+		return errUpgrading.Value()
+	}
 	var found []resp.Value
 	for i, name := range o.StreamRead.Keys {
 		r := command.KeyRows{Seeking: s, Key: o.At(i)}
@@ -71,15 +74,34 @@ func (o *readGroup) eval(s *command.Seeking) resp.Value {
 	return streamsReply(found)
 }
 
-// deliver returns the entries that the group has not delivered yet, and makes them pending.
+// deliver returns the entries that CLAIM takes, and then those that the group has not delivered yet.
 func (o *readGroup) deliver(g *group) []resp.Value {
-	s, before := g.Open(), g.Last
+	s, most := g.Open(), batchOf(o.Count)
+	var replies []resp.Value
+	if o.Claims {
+		replies = o.claimIdle(g, s, most)
+	}
+	g.Get(g.ConsumerSub(o.Consumer)) // visit needs it, so it is loaded with the entries
+	if most == 0 || len(replies) < most {
+		replies = append(replies, o.deliverNew(g, s, max(most-len(replies), 0))...)
+	}
+	if g.Lacking() {
+		return nil
+	}
+	g.save()
+	g.visit(o.Consumer, len(replies) > 0)
+	return replies
+}
+
+// deliverNew returns up to most entries that the group has not delivered yet, and makes them pending. A most of 0 stands for all.
+func (o *readGroup) deliverNew(g *group, s *stream.Stream, most int) []resp.Value {
+	before := g.Last
 	var entries []stream.Entry
 	g.Entries(func(r *stream.Reader) (ok bool) {
-		entries, ok = g.Deliver(r, s, batchOf(o.Count))
+		entries, ok = g.Deliver(r, s, most)
 		return ok
 	})
-	if g.Get(g.ConsumerSub(o.Consumer)); len(entries) > 0 && !o.NoAck {
+	if len(entries) > 0 && !o.NoAck {
 		o.coverPending(g, s, before, entries)
 	}
 	if g.Lacking() {
@@ -87,12 +109,14 @@ func (o *readGroup) deliver(g *group) []resp.Value {
 	}
 	replies := make([]resp.Value, len(entries))
 	for i := range entries {
-		if replies[i] = showEntry(g.KeyRows, &entries[i]); !o.NoAck {
+		replies[i] = showEntry(g.KeyRows, &entries[i])
+		if o.Claims {
+			replies[i] = withDeliveries(replies[i], 0, 0)
+		}
+		if !o.NoAck {
 			g.putPending(stream.Pending{ID: entries[i].ID, Consumer: o.Consumer, Time: g.In.Now(), Deliveries: 1})
 		}
 	}
-	g.save()
-	g.visit(o.Consumer, len(entries) > 0)
 	return replies
 }
 
@@ -129,7 +153,8 @@ func (o *readGroup) history(g *group, from stream.ID) []resp.Value {
 			continue
 		}
 		replies[i] = showEntry(g.KeyRows, &e)
-		p.Time, p.Deliveries = g.In.Now(), p.Deliveries+1
+		p.Time = g.In.Now()
+		p.CountDelivery()
 		g.putPending(p)
 	}
 	g.dropStale(o.Consumer, stale)

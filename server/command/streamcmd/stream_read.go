@@ -2,6 +2,7 @@ package streamcmd
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/stream"
@@ -178,6 +179,9 @@ type StreamRead struct {
 	Grouped         bool
 	Group, Consumer []byte
 	NoAck           bool
+	// Claims says that the command first takes the pending entries that have been idle for MinIdle ms.
+	Claims  bool
+	MinIdle int64
 
 	head [][]byte // the arguments before the keys
 }
@@ -186,6 +190,9 @@ const (
 	errUnbalanced   resp.Error = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
 	errGroupOption  resp.Error = "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead."
 	errNoAckOption  resp.Error = "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."
+	errClaimOption  resp.Error = "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead."
+	errMinIdle      resp.Error = "ERR min-idle-time is not an integer or out of range"
+	errNegativeIdle resp.Error = "ERR min-idle-time must be a positive integer"
 	errMissingGroup resp.Error = "ERR Missing GROUP option for XREADGROUP"
 )
 
@@ -214,6 +221,12 @@ func ParseStreamRead(args [][]byte) (r StreamRead, bad resp.Error) {
 				return r, errGroupOption
 			}
 			r.Group, r.Consumer, named, i = rest[0], rest[1], true, i+2
+		case command.IsWord(word, "claim") && len(rest) > 0:
+			bad = r.parseClaim(rest[0])
+			if bad != "" {
+				return r, bad
+			}
+			i++
 		case command.IsWord(word, "noack"):
 			if !r.Grouped {
 				return r, errNoAckOption
@@ -231,6 +244,28 @@ func ParseStreamRead(args [][]byte) (r StreamRead, bad resp.Error) {
 		}
 	}
 	return r, resp.ErrSyntax
+}
+
+func (r *StreamRead) parseClaim(arg []byte) resp.Error {
+	minIdle, ok := resp.ParseInt(arg)
+	switch {
+	case !r.Grouped:
+		return errClaimOption
+	case !ok:
+		return errMinIdle
+	case minIdle < 0:
+		return errNegativeIdle
+	}
+	r.Claims, r.MinIdle = true, minIdle
+	return ""
+}
+
+// Queue names the readers of a group that wait in one queue. Only the first of them is woken, so they must all take the same entries.
+func (r *StreamRead) Queue() string {
+	if !r.Claims {
+		return string(r.Group)
+	}
+	return string(r.Group) + "\x00claim " + strconv.FormatInt(r.MinIdle, 10)
 }
 
 // Args returns the arguments of the same command for some of its streams, given by their indexes.

@@ -61,7 +61,7 @@ func TakenBy(c *command.Invocation) (a command.Awaited) {
 			a.Keys = append(a.Keys, object.KeyRef{DB: c.DB, Name: name})
 		}
 	}
-	a.Type, a.Group = object.TypeStream, string(r.Group)
+	a.Type, a.Group = object.TypeStream, r.Queue()
 	return a
 }
 
@@ -75,6 +75,7 @@ func streamGroupCommands() []command.Command {
 
 		{Name: "xreadgroup", Parse: parseReadGroup, Hits: command.HitSeen, Split: command.SplitOwn, Timeout: streamTimeout, Notify: command.NotifySought},
 		{Name: "xack", Parse: parseAck, Hits: command.HitSeen, Notify: command.NotifySought},
+		{Name: "xnack", Parse: parseNack, Notify: command.NotifySought},
 		{Name: "xackdel", Parse: parseXAckDel, Hits: command.HitSeen, Notify: command.NotifySought},
 		{Name: "xdelex", Parse: parseXDelEx, Notify: command.NotifySought},
 		{Name: "xclaim", Parse: parseClaim, Hits: command.HitSeen, Notify: command.NotifySought},

@@ -338,6 +338,9 @@ func TestGroupsAgreeAfterAnySplit(t *testing.T) {
 			var sides [2][]string
 			for i := range 200 {
 				sides[i%2] = append(sides[i%2], g.next()...)
+				if g.IntN(5) == 0 {
+					sides[i%2] = append(sides[i%2], g.pick("XNACK {c}a g FAIL IDS 1 "+g.id(), "XREADGROUP GROUP g y COUNT 2 CLAIM 0 STREAMS {c}a >"))
+				}
 			}
 			for i := range sides {
 				sides[i] = slices.DeleteFunc(sides[i], func(line string) bool { return strings.HasPrefix(line, "XINFO") })
@@ -379,6 +382,10 @@ func TestManyPendingAreCounted(t *testing.T) {
 		check(594)
 		splitAndHeal(w, 5, [2][]string{{"XCLAIM " + key + " g gone 0 7"}, {"XGROUP CREATECONSUMER " + key + " g gone", "XGROUP DELCONSUMER " + key + " g gone"}})
 		check(594)
+		atAll(c, "XCLAIM "+key+" g y 0 7")
+		splitAndHeal(w, 8, [2][]string{{"XNACK " + key + " g FAIL IDS 3 8 9 10"}, {"XACK " + key + " g 8", "XCLAIM " + key + " g z 0 9"}})
+		check(593)
+		check(593)
 	})
 }
 
@@ -388,7 +395,9 @@ func checkPendingViews(t *testing.T, c *servertest.Client, key, name string) int
 	group, owned := key+" "+name, map[string][]string{}
 	all := atAll(c, "XPENDING "+group+" - + 99999").Elems
 	for _, p := range all {
-		owned[p.Elems[1].Str] = append(owned[p.Elems[1].Str], p.Elems[0].Str)
+		if released := p.Elems[2].Int < 0; !released {
+			owned[p.Elems[1].Str] = append(owned[p.Elems[1].Str], p.Elems[0].Str)
+		}
 	}
 	if summary := atAll(c, "XPENDING "+group); summary.Elems[0].Int != int64(len(all)) || len(summary.Elems[3].Elems) != len(owned) {
 		t.Errorf("the summary of %d entries is %s", len(all), servertest.Show(summary))

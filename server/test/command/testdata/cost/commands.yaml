@@ -279,6 +279,15 @@
     once XACK K g 1-0 => :1 ; XADD K ACKED MAXLEN ~ 5 LIMIT 1 * f v => "#-*" ; XTRIM K DELREF MAXLEN ~ 5 LIMIT 1 => :1
     once XGROUP DELCONSUMER K g x => all
 
+# All entries are pending in a group that is read with CLAIM.
+- name: claiming group
+  histories: [grown]
+  add: XADD K $id f v
+  finish: XGROUP CREATE K g 0 ; XREADGROUP GROUP g x CLAIM 0 STREAMS K >
+  lines: |
+    XNACK K g SILENT IDS 1 50-0 => :1 ; XREADGROUP GROUP g x CLAIM 9000000 STREAMS K > => [[*"50-0"*]]
+    XREADGROUP GROUP g x COUNT 5 CLAIM 0 STREAMS K > => [[*"f"*]]
+
 - name: JSON object
   histories: [grown, thinned]
   create: JSON.SET K $ {"text":"a","flag":true,"list":[1],"members":{}}

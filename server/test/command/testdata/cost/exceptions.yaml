@@ -15,6 +15,7 @@
     ranks: [ZRANK]
     names: [ZLEXCOUNT]
     stream group: [XPENDING, XINFO GROUPS, XINFO CONSUMERS, XINFO STREAM]
+    claiming group: [XREADGROUP]
   only: [restarted, rows read or bytes read]
   when: The first call on a key
   reason: The node counts all members or pending entries. It keeps the counts for 4 to 32 keys of a type in each partition.
