@@ -389,6 +389,40 @@ func TestManyPendingAreCounted(t *testing.T) {
 	})
 }
 
+// Each replica has kept its counts before hints and a repair bring it the writes of the other side. No entry changes its owner, or a
+// wrong count would make the sums differ, and XPENDING would read all rows instead.
+func TestCountsAfterRepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newGroupCluster(t)
+		fillGroup(w.Dial(0), 600)
+		const group = "{c}S600 g"
+		atAll(w.Dial(0), "XGROUP CREATECONSUMER "+group+" y")
+		summaries := func() (got [2]string) {
+			for i := range got {
+				w.Muted[1-i].Store(true)
+				c := w.Dial(i)
+				c.Want("OK", "CONSISTENCY", "ONE")
+				got[i] = c.Pipelined("XPENDING " + group)
+				w.Muted[1-i].Store(false)
+			}
+			return got
+		}
+		splitAndHeal(w, 2, [2][]string{
+			{"XPENDING " + group, "XACK " + group + " 1 2"},
+			{"XPENDING " + group, "XACK " + group + " 2 600", "XCLAIM " + group + " y 0 601 602 FORCE"},
+		})
+		if got := summaries(); got[0] == got[1] {
+			t.Fatalf("the replicas agree before the repair: %s", got)
+		}
+		w.Nodes[0].Repairer().RepairAll(nil)
+		time.Sleep(time.Minute)
+		const want = `[:599 "3-0" "602-0" [["x" "597"] ["y" "2"]]]`
+		if got := summaries(); got != [2]string{want, want} {
+			t.Errorf("the replicas have %s", got)
+		}
+	})
+}
+
 // checkPendingViews compares the counts, the list of the group and the lists of its consumers. It returns the number of pending entries.
 func checkPendingViews(t *testing.T, c *servertest.Client, key, name string) int {
 	t.Helper()
