@@ -96,6 +96,17 @@ func (b Bulk) items() iter.Seq[item] {
 	}
 }
 
+// All yields the subs and values of the elements.
+func (b Bulk) All() iter.Seq2[[]byte, []byte] {
+	return func(yield func(sub, value []byte) bool) {
+		for e := range b.items() {
+			if !yield(e.sub, e.value) {
+				return
+			}
+		}
+	}
+}
+
 // appendPiece checks the bytes of the next piece.
 func (b Bulk) appendPiece(encoded []byte) (Bulk, error) {
 	var after []byte

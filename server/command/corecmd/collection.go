@@ -30,32 +30,6 @@ func storeResult(m *object.Mutation, key int, k *object.KeyState, n int, element
 	return resp.Int(int64(n))
 }
 
-// manyRemoved is from how many elements on a removal may replace the key with the elements that stay.
-const manyRemoved = object.BulkElements
-
-// mayRewrite reports whether a removal may replace its key. That clears all earlier elements, so the operation must have seen them.
-func mayRewrite(in *object.Input) bool { return in.Alone || in.Ordered }
-
-// keepOnly replaces key 0 with n of its elements.
-func keepOnly(m *object.Mutation, k *object.KeyState, n int, element func(i int) (sub, value []byte)) {
-	first := len(m.Changes)
-	storeResult(m, 0, k, n, element)
-	for i := range m.Changes[first:] {
-		m.Changes[first+i].Kept = true
-	}
-	if at := k.ExpireAt(); at != 0 && n > 0 {
-		m.Expire(0, at)
-	}
-}
-
-// notifyRemoval is the notifier of a command that may use keepOnly. Its events are the same as if it had deleted each element.
-func notifyRemoval(name string) command.Notifier {
-	return func(o *command.Noting, ts []command.Touch) {
-		ts[0].Deleted, ts[0].Expires = false, false
-		o.Changed(name, ts)
-	}
-}
-
 // namedElements is an operation on elements of one key that its arguments name. The key has index 0.
 type namedElements struct {
 	command.OneKey

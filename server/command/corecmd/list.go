@@ -2,6 +2,7 @@ package corecmd
 
 import (
 	"math"
+	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -214,8 +215,22 @@ func popping(name string, side object.Side) command.Parser {
 		if !ok || count < 0 {
 			return nil, resp.ErrNotPositive.Value()
 		}
-		return newOnList(args[1], db, reach{side: side, n: count}, evalPopSome), resp.Value{}
+		r := reach{side: side, n: count}
+		return drainingList(newOnList(args[1], db, r, evalPopSome), r, popSomeReply), resp.Value{}
 	}
+}
+
+// drainingList returns the operation of a pop of the elements within reach.
+func drainingList(pop command.Op, r reach, reply func(key int, popped []command.Element) resp.Value) command.Op {
+	if r.n < manyRemoved {
+		return pop
+	}
+	arrange := func(all []command.Element, _ uint64) {
+		if r.side == object.Tail {
+			slices.Reverse(all)
+		}
+	}
+	return &drain{Op: pop, shows: object.TypeList, count: r.n, arrange: arrange, reply: reply}
 }
 
 func evalPopFirst(_ *object.Input, k *object.KeyState, found []command.Element, m *object.Mutation) resp.Value {
@@ -231,7 +246,11 @@ func evalPopSome(_ *object.Input, k *object.KeyState, found []command.Element, m
 		return resp.NilArray()
 	}
 	take(m, 0, k, found)
-	return resp.Array(valueReplies(found)...)
+	return popSomeReply(0, found)
+}
+
+func popSomeReply(_ int, popped []command.Element) resp.Value {
+	return resp.Array(valueReplies(popped)...)
 }
 
 func valueReplies(all []command.Element) []resp.Value {

@@ -50,7 +50,7 @@ func (o *trim) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.V
 	}
 	n := k.Count(object.SubListElement)
 	from, to := o.keep.of(n)
-	if n-(to-from) >= max(manyRemoved, to-from) && mayRewrite(in) {
+	if rewrites(in, n-(to-from), n) {
 		o.rewrite(k, placesRun(from, to, n), m)
 		return resp.OK()
 	}
@@ -110,5 +110,5 @@ func (o *trim) rewrite(k *object.KeyState, run *object.Run, m *object.Mutation) 
 		}
 		kept = append(kept, command.Element{Name: sub, Value: value})
 	}
-	keepOnly(m, k, len(kept), func(i int) (sub, value []byte) { return kept[i].Name, kept[i].Value })
+	keepOnly(m, 0, k, len(kept), func(i int) (sub, value []byte) { return kept[i].Name, kept[i].Value })
 }

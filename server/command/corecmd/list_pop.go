@@ -110,7 +110,8 @@ func parseListMultiPop(args [][]byte, db uint8) (command.Op, resp.Value) {
 	if tail {
 		r.side = object.Tail
 	}
-	return newPopFirst(keys, db, r, false), resp.Value{}
+	o := newPopFirst(keys, db, r, false)
+	return drainingList(o, r, o.reply), resp.Value{}
 }
 
 // parseMultiPop reads the arguments of LMPOP and ZMPOP: numkeys key ... lower|upper [COUNT count]. fromUpper says which end was named.
@@ -161,12 +162,16 @@ func (o *popFirst) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 			continue
 		}
 		take(m, i, k, found)
-		if o.pair {
-			return resp.Array(resp.Bulk(o.Keys[i].Name), resp.Bulk(found[0].Value))
-		}
-		return resp.Array(resp.Bulk(o.Keys[i].Name), resp.Array(valueReplies(found)...))
+		return o.reply(i, found)
 	}
 	return resp.NilArray()
+}
+
+func (o *popFirst) reply(key int, popped []command.Element) resp.Value {
+	if o.pair {
+		return resp.Array(resp.Bulk(o.Keys[key].Name), resp.Bulk(popped[0].Value))
+	}
+	return resp.Array(resp.Bulk(o.Keys[key].Name), resp.Array(valueReplies(popped)...))
 }
 
 // The events of a list, by side.
@@ -176,7 +181,7 @@ var (
 )
 
 func notifyPopFirst(o *command.Noting, ts []command.Touch) {
-	o.Changed(popEvents[o.Op.(*popFirst).reach.side], ts)
+	notifyRemoval(popEvents[ordinaryPop(o.Op).(*popFirst).reach.side])(o, ts)
 }
 
 // notifyMovedElement is the notifier of a move between two lists, or within one. The push comes before the pop.

@@ -2,6 +2,7 @@ package corecmd
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 
@@ -83,7 +84,14 @@ func (o *onMatches) readPrefix(n int64) {
 	o.read = o.prefix.ref(0)
 }
 
-// parseRemove parses LREM: https://redis.io/commands/lrem
+// removeMatches is LREM: https://redis.io/commands/lrem. Its search stops at so many matches that reading the whole list takes less memory
+// than removing them one by one. If most elements match, it then replaces the list.
+type removeMatches struct {
+	*onMatches
+	most  int  // how many matches to remove
+	whole bool // it reads the whole list in place of the search
+}
+
 func parseRemove(args [][]byte, db uint8) (command.Op, resp.Value) {
 	count, ok := resp.ParseInt(args[2])
 	if !ok {
@@ -93,12 +101,56 @@ func parseRemove(args [][]byte, db uint8) (command.Op, resp.Value) {
 	if count < 0 {
 		r.side, most = object.Tail, -most
 	}
-	o := newOnMatches(args[1], db, r, args[3], most)
-	o.eval = evalRemove
+	o := &removeMatches{most: int(min(cmp.Or(most, math.MaxInt32), math.MaxInt32))}
+	o.onMatches = newOnMatches(args[1], db, r, args[3], uint64(min(o.most, manyRemoved)))
+	o.eval = o.drop
 	return o, resp.Value{}
 }
 
-func evalRemove(_ *object.Input, k *object.KeyState, found []object.Place, m *object.Mutation) resp.Value {
+// Reads implements Op.
+func (o *removeMatches) Reads() object.ReadSet {
+	if o.whole {
+		return object.ReadSet{Keys: o.Keys[:], Elements: []object.ElementRef{encodedRef(0)}}
+	}
+	return o.onMatches.Reads()
+}
+
+// Eval implements Op.
+func (o *removeMatches) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	if !o.whole {
+		return o.onMatches.Eval(in, v, m)
+	}
+	k := &v.Keys[0]
+	if k.Type() != object.TypeList {
+		return o.searchAgain(o.most, m)
+	}
+	list, ok := decodeElements(k, m)
+	if !ok {
+		return resp.Value{}
+	}
+	if o.wanted.Last {
+		slices.Reverse(list)
+	}
+	kept, removed := list[:0], 0
+	for _, e := range list {
+		if removed < o.most && bytes.Equal(e.Value, o.wanted.Match.Value) {
+			removed++
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	if !rewrites(in, removed, len(list)) {
+		return o.searchAgain(o.most, m)
+	}
+	keepElements(m, 0, k, kept)
+	return resp.Int(int64(removed))
+}
+
+// drop removes each match by itself, unless the search has stopped early.
+func (o *removeMatches) drop(in *object.Input, k *object.KeyState, found []object.Place, m *object.Mutation) resp.Value {
+	if len(found) == o.wanted.Match.Most && len(found) < o.most {
+		return o.readFurther(in, k, m)
+	}
 	if len(found) > 0 {
 		command.DropOthers(m, 0, k)
 	}
@@ -106,6 +158,29 @@ func evalRemove(_ *object.Input, k *object.KeyState, found []object.Place, m *ob
 		m.DropElement(0, e.Sub)
 	}
 	return resp.Int(int64(len(found)))
+}
+
+// readFurther chooses what to read after a search that has stopped early.
+func (o *removeMatches) readFurther(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+	n, stoppedAt := memberCount(k), o.wanted.Match.Most
+	switch breakEven := command.WholeSize(k) / removalCost; {
+	case !rewrites(in, min(o.most, n), n):
+		return o.searchAgain(o.most, m)
+	case stoppedAt < breakEven:
+		return o.searchAgain(min(max(breakEven, 2*stoppedAt), o.most), m)
+	}
+	o.whole = true
+	m.ReadMore()
+	return resp.Value{}
+}
+
+// searchAgain makes the next evaluation search for so many matches.
+func (o *removeMatches) searchAgain(most int, m *object.Mutation) resp.Value {
+	key := o.Keys[0]
+	o.onMatches = newOnMatches(key.Name, key.DB, reach{side: o.prefix.side, n: all}, o.wanted.Match.Value, uint64(most))
+	o.eval, o.whole = o.drop, false
+	m.ReadMore()
+	return resp.Value{}
 }
 
 // parseInsert parses LINSERT: https://redis.io/commands/linsert

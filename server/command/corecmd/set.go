@@ -115,7 +115,12 @@ func parsePop(args [][]byte, db uint8) (command.Op, resp.Value) {
 		}
 	}
 	o.picking(object.TypeSet, args[1], db, o.count)
-	return o, resp.Value{}
+	if o.count < manyRemoved {
+		return o, resp.Value{}
+	}
+	arrange := func(all []command.Element, random uint64) { choose(random, all, o.count) }
+	reply := func(_ int, popped []command.Element) resp.Value { return memberSet(popped) }
+	return &drain{Op: o, shows: object.TypeSet, count: o.count, arrange: arrange, reply: reply}, resp.Value{}
 }
 
 // Eval implements Op.

@@ -21,7 +21,7 @@ func (setType) Commands(l command.Limits) []command.Command {
 
 		{Name: "sadd", Parse: naming(set, writeElements), Notify: notifyAdded},
 		{Name: "srem", Parse: naming(set, removeElements)},
-		{Name: "spop", Parse: parsePop},
+		{Name: "spop", Parse: parsePop, Notify: notifyRemoval("spop")},
 		{Name: "smove", Parse: parseMoveMember, Notify: notifyMovedMember},
 
 		{Name: "sinter", Parse: combiningSets(setIntersection, false), Hits: command.HitSeen},

@@ -47,7 +47,7 @@ func parseTimeout(arg []byte) (ms int64, bad resp.Error) {
 
 // AwaitedBy returns what an operation takes from, which the parser of a waiting command has made.
 func AwaitedBy(op command.Op) command.Awaited {
-	switch o := command.Inner(op).(type) {
+	switch o := ordinaryPop(command.Inner(op)).(type) {
 	case *moveElement:
 		return command.Awaited{Keys: o.keys[:1], Type: object.TypeList, Moves: true}
 	case *popZSet:

@@ -1,6 +1,8 @@
 package corecmd
 
 import (
+	"slices"
+
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -24,14 +26,39 @@ func poppingZSet(upper bool) command.Parser {
 				return nil, resp.ErrNotPositive.Value()
 			}
 		}
-		return onSelection(args[1], db, fromEnd(count, upper), func(gone []zsetMember, k *object.KeyState, m *object.Mutation) resp.Value {
+		o := onSelection(args[1], db, fromEnd(count, upper), func(gone []zsetMember, k *object.KeyState, m *object.Mutation) resp.Value {
 			dropZSet(m, 0, k, gone)
 			if len(args) == 2 {
 				return resp.Array(scoredNames(gone)...)
 			}
-			return resp.Pairs(scoredNames(gone)...)
-		}), resp.Value{}
+			return popPairs(0, gone)
+		})
+		return drainingZSet(o, count, upper, popPairs), resp.Value{}
 	}
+}
+
+func popPairs(_ int, popped []zsetMember) resp.Value { return resp.Pairs(scoredNames(popped)...) }
+
+// drainingZSet returns the operation of a pop of up to count members from one end.
+func drainingZSet(pop command.Op, count int64, upper bool, reply func(key int, popped []zsetMember) resp.Value) command.Op {
+	if count < manyRemoved {
+		return pop
+	}
+	d := &drain{Op: pop, shows: object.TypeSortedSet, count: count}
+	d.arrange = func(all []command.Element, _ uint64) {
+		slices.SortFunc(all, byStoredScore)
+		if upper {
+			slices.Reverse(all)
+		}
+	}
+	d.reply = func(key int, popped []command.Element) resp.Value {
+		members := make([]zsetMember, len(popped))
+		for i, e := range popped {
+			members[i] = zsetMember{e.Name, object.Score(e.Value)}
+		}
+		return reply(key, members)
+	}
+	return d
 }
 
 // popZSet takes members from the first of several sorted sets that is there: https://redis.io/commands/zmpop, https://redis.io/commands/bzpopmin
@@ -62,7 +89,8 @@ func parseZMPop(args [][]byte, db uint8) (command.Op, resp.Value) {
 	if bad != "" {
 		return nil, bad.Value()
 	}
-	return newPopZSet(keys, db, fromEnd(count, upper), false), resp.Value{}
+	o := newPopZSet(keys, db, fromEnd(count, upper), false)
+	return drainingZSet(o, count, upper, o.reply), resp.Value{}
 }
 
 // Reads implements Op.
@@ -93,22 +121,27 @@ func (o *popZSet) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp
 			continue
 		}
 		dropZSet(m, i, k, gone)
-		if o.flat {
-			return resp.Array(resp.Bulk(o.Keys[i].Name), resp.Bulk(gone[0].name), resp.Double(gone[0].score))
-		}
-		pairs := make([]resp.Value, len(gone))
-		for j, e := range gone {
-			pairs[j] = resp.Array(resp.Bulk(e.name), resp.Double(e.score))
-		}
-		return resp.Array(resp.Bulk(o.Keys[i].Name), resp.Array(pairs...))
+		return o.reply(i, gone)
 	}
 	return resp.NilArray()
 }
 
+func (o *popZSet) reply(key int, popped []zsetMember) resp.Value {
+	name := resp.Bulk(o.Keys[key].Name)
+	if o.flat {
+		return resp.Array(name, resp.Bulk(popped[0].name), resp.Double(popped[0].score))
+	}
+	pairs := make([]resp.Value, len(popped))
+	for i, e := range popped {
+		pairs[i] = resp.Array(resp.Bulk(e.name), resp.Double(e.score))
+	}
+	return resp.Array(name, resp.Array(pairs...))
+}
+
 func notifyPopZSet(o *command.Noting, ts []command.Touch) {
 	name := "zpopmin"
-	if o.Op.(*popZSet).parts[0].reverse {
+	if ordinaryPop(o.Op).(*popZSet).parts[0].reverse {
 		name = "zpopmax"
 	}
-	o.Changed(name, ts)
+	notifyRemoval(name)(o, ts)
 }

@@ -90,7 +90,7 @@ func (o *removal) rewrite(in *object.Input, k *object.KeyState, m *object.Mutati
 		return 0, false
 	}
 	if len(kept) < all {
-		keepOnly(m, k, len(kept), zsetElements(kept))
+		keepOnly(m, 0, k, len(kept), zsetElements(kept))
 	}
 	return all - len(kept), true
 }

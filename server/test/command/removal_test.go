@@ -2,6 +2,8 @@ package command_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -65,6 +67,74 @@ func TestRemovalOfMostElements(t *testing.T) {
 	}
 }
 
+// A pop or LREM of most elements also writes only the elements that stay. It replies as two smaller commands do, which remove each element.
+func TestPopOfMostElements(t *testing.T) {
+	const size, half = object.BulkElements + 300, object.BulkElements/2 + 100
+	cases := []struct{ line, rest string }{ // # is the count
+		{"RPOP L #", "LRANGE L 0 -1"},
+		{"LREM X -# x", "LRANGE X 0 -1"},
+		{"ZMPOP 2 T Z MAX COUNT #", "ZRANGE Z 0 -1 WITHSCORES"},
+		{"SPOP S #", "SMEMBERS S"},
+		{"LMPOP 2 T L LEFT COUNT #", "LRANGE L 0 -1"},
+		{"ZPOPMIN Z #", "ZRANGE Z 0 -1 WITHSCORES"},
+		{"LREM X # x", "LRANGE X 0 -1"},
+	}
+	ways, shapes := []servertest.Runner{servertest.Plainly, servertest.InMulti, inOpenScript, inTwoSlots}, []int{1, 3}
+	if testing.Short() {
+		cases, ways, shapes = cases[:4], ways[:1], shapes[:1]
+	}
+	for _, nodes := range shapes {
+		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			w := servertest.NewCluster(t, nodes, nodes)
+			c, _ := dialFor(w, "{c}")
+			fillCollections(c, "all", size)
+			c.Do(slices.Concat(keyed("RPUSH X first", "all"), slices.Repeat([]string{"x"}, size), []string{"a", "x", "last"})...)
+			for _, pop := range cases {
+				counted := func(n int) []string { return keyed(strings.Replace(pop.line, "#", fmt.Sprint(n), 1), "") }
+				rest := keyed(pop.rest, "")
+				key := rest[1]
+				c.Want(":1", "COPY", key+"all", key, "REPLACE")
+				want := outcomeOf(rest, servertest.Plainly(c, counted(half), counted(half), rest))
+				for way, run := range ways {
+					c.Want(":1", "COPY", key+"all", key, "REPLACE")
+					c.Want(":1", "EXPIREAT", key, "9000000000")
+					c.Do("AT", "ALL", "PERSIST", "{c}none") // all replicas have stored the copy
+					w.Meter.RowsWritten.Store(0)
+					replies := run(c, counted(2*half))
+					if n := w.Meter.RowsWritten.Load(); n > size/2 {
+						t.Errorf("%s, way %d: %d rows are written", pop.line, way, n)
+					}
+					if got := outcomeOf(rest, append(replies, c.Do(rest...))); got != want {
+						t.Errorf("%s, way %d: %.200s, want %.200s", pop.line, way, got, want)
+					}
+					c.Want(":9000000000", "EXPIRETIME", key)
+				}
+			}
+		})
+	}
+}
+
+// outcomeOf joins the replies of some pops and of a read of the rest. It leaves out the keys, and the order of a set's members.
+func outcomeOf(rest []string, replies []resp.Value) string {
+	var texts []string
+	var add func(v resp.Value)
+	sum := int64(0)
+	add = func(v resp.Value) {
+		sum += v.Int
+		if v.Str != "" && v.Str != rest[1] {
+			texts = append(texts, v.Str)
+		}
+		for _, e := range v.Elems {
+			add(e)
+		}
+	}
+	add(resp.Array(replies...))
+	if rest[0] == "SMEMBERS" {
+		slices.Sort(texts)
+	}
+	return fmt.Sprint(sum, len(replies[len(replies)-1].Elems), texts)
+}
+
 // inOpenScript runs a script that a cluster rehearses first, because it could find other keys.
 func inOpenScript(c *servertest.Client, commands ...[]string) []resp.Value {
 	return inScriptOn(c, nil, commands)
@@ -101,13 +171,22 @@ func TestRemovalOfMostElementsIsARemoval(t *testing.T) {
 		c, listener := w.Dial(0), w.Dial(0)
 		fillCollections(c, "", object.BulkElements+10)
 		c.Want(":1", "EXPIRE", "{c}Z", "90000")
+		c.Want(":1", "EXPIRE", "{c}S", "90000")
+		c.Want(":1", "COPY", "{c}L", "{c}X")
 		w.Servers[0].Configure(func(s *server.Settings) { s.KeyEvents = "KA" })
 		listener.Do("SUBSCRIBE", "__keyspace@0__:{c}Z")
 		listener.Do("SUBSCRIBE", "__keyspace@0__:{c}L")
+		listener.Do("SUBSCRIBE", "__keyspace@0__:{c}S")
+		listener.Do("SUBSCRIBE", "__keyspace@0__:{c}X")
 		w.WriteErrors[0].Store(new(servertest.ErrDiskFull))
 		c.WantPipelined(fmt.Sprint(":", object.BulkElements, "; OK"), "ZREMRANGEBYSCORE {c}Z 10 +inf; LTRIM {c}L 1 0")
 		listener.Next(`["message" "__keyspace@0__:{c}Z" "zremrangebyscore"]`)
 		listener.Next(`["message" "__keyspace@0__:{c}L" "ltrim"]`)
 		listener.Next(`["message" "__keyspace@0__:{c}L" "del"]`)
+		c.Do("SPOP", "{c}S", fmt.Sprint(object.BulkElements))
+		c.Do("BLMPOP", "0", "2", "{c}T", "{c}X", "RIGHT", "COUNT", "99999")
+		listener.Next(`["message" "__keyspace@0__:{c}S" "spop"]`)
+		listener.Next(`["message" "__keyspace@0__:{c}X" "rpop"]`)
+		listener.Next(`["message" "__keyspace@0__:{c}X" "del"]`)
 	})
 }
