@@ -239,6 +239,12 @@ func holdsElement(sorted []object.ElementState, sub []byte) bool {
 
 func sortElements(k *object.KeyState) { object.SortElements(k.Elements, object.BySub) }
 
+// sortAdded sorts a view whose first n elements are sorted.
+func sortAdded(k *object.KeyState, n int) {
+	object.SortElements(k.Elements[n:], object.BySub)
+	mergeTail(k.Elements, n)
+}
+
 // mergeTail sorts elements of which the first n and the rest are each sorted. It touches only the elements that must move, so a view that
 // is loaded run by run is not sorted again for each run.
 func mergeTail(all []object.ElementState, n int) {

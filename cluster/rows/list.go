@@ -137,7 +137,7 @@ func (p *places) load(r *object.Run, seek func(rank int) (from []byte, skip int,
 		n--
 		return p.take(have, sub, e) && n > 0
 	})
-	sortElements(k)
+	sortAdded(k, len(have))
 	k.Runs = append(k.Runs, covered)
 	return err
 }

@@ -52,7 +52,7 @@ func (p listSearch) load(r *object.Run) error {
 			result.Match.Passed += len(hashes)
 		}
 	}
-	sortElements(k)
+	sortAdded(k, len(have))
 	if found := result.Match.Found; err == nil && len(found) > 0 {
 		result.From, result.To, err = p.neighbours(found[len(found)-1].Sub, all)
 	}
@@ -117,6 +117,6 @@ func (p listSearch) neighbours(at []byte, all elementcache.Range) (from, to []by
 		p.take(have, sub, e)
 		return false
 	})
-	sortElements(p.key.state)
+	sortAdded(p.key.state, len(have))
 	return from, to, cmp.Or(before, behind)
 }

@@ -42,7 +42,7 @@ func (zsetIndex) load(key Key, r *object.Run) error {
 			k.Elements = append(k.Elements, e)
 		}
 	})
-	sortElements(k)
+	sortAdded(k, len(have))
 	k.Runs = append(k.Runs, covered)
 	return err
 }

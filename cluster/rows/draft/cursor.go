@@ -272,8 +272,7 @@ const rankSlack = 32
 // seekRank reads the elements from a rank on, counted from either end.
 func (c *cursor) seekRank() *object.Run {
 	r, whole := c.run, spanOf(c.run.From[0])
-	all := c.order.between(whole.Lo, whole.Hi)
-	size := all.live()
+	size := c.order.between(whole.Lo, whole.Hi).live()
 	if !c.complete {
 		size = c.countOf(r)
 	}
@@ -290,9 +289,7 @@ func (c *cursor) seekRank() *object.Run {
 		from, before := c.anchorBefore(first, whole.Lo)
 		known, ok := c.knownAt(from, false)
 		if !ok || before+c.order.between(from, object.MinKey(known.Hi, whole.Hi)).live() < first+n {
-			// Pending writes can have moved these ranks by their number at most.
-			lo, hi := max(first-int(all[live])-rankSlack, 0), first+n+int(all[stored])+rankSlack
-			return &object.Run{From: whole.Lo, To: whole.Hi, Skip: lo, Most: hi - lo}
+			return c.storedRanks(from, first, n)
 		}
 		passed := c.order.before(from)
 		in.From, in.To = c.order.nth(passed.live()+first-before, alive).key, whole.Hi
@@ -302,17 +299,40 @@ func (c *cursor) seekRank() *object.Run {
 	return nil
 }
 
+// storedRanks returns the run to load for n elements from a rank on. from is the anchor before them. The pending writes before from have
+// moved their ranks by a known number. Only the writes up to the next anchor behind them widen the run.
+func (c *cursor) storedRanks(from []byte, first, n int) *object.Run {
+	whole := spanOf(c.run.From[0])
+	to := whole.Hi
+	if i := c.anchorsUpTo(first+n, whole.Lo); i < len(c.anchors) {
+		to = c.anchors[i].key
+	}
+	first -= c.order.between(whole.Lo, from).gained()
+	near := c.order.between(from, to)
+	lo, hi := max(first-int(near[live])-rankSlack, 0), first+n+int(near[stored])+rankSlack
+	return &object.Run{From: whole.Lo, To: whole.Hi, Skip: lo, Most: hi - lo}
+}
+
 // anchorBefore returns the last place of known rank that is not behind a rank, and how many elements live before it. start is the beginning
 // of the order.
 func (c *cursor) anchorBefore(rank int, start []byte) (key []byte, before int) {
 	if c.complete {
 		return start, 0
 	}
-	rankOf := func(i int) int { return c.anchors[i].rank + c.order.between(start, c.anchors[i].key).gained() }
-	if i := sort.Search(len(c.anchors), func(i int) bool { return rankOf(i) > rank }); i > 0 {
-		return c.anchors[i-1].key, rankOf(i - 1)
+	if i := c.anchorsUpTo(rank, start); i > 0 {
+		return c.anchors[i-1].key, c.rankOf(c.anchors[i-1], start)
 	}
 	return start, 0
+}
+
+// anchorsUpTo returns how many anchors are not behind a rank.
+func (c *cursor) anchorsUpTo(rank int, start []byte) int {
+	return sort.Search(len(c.anchors), func(i int) bool { return c.rankOf(c.anchors[i], start) > rank })
+}
+
+// rankOf returns how many elements live before an anchor.
+func (c *cursor) rankOf(a anchor, start []byte) int {
+	return a.rank + c.order.between(start, a.key).gained()
 }
 
 // WalkAlong is up to how many fields of a hash a write counts again, if some may have expired.

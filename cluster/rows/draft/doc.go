@@ -5,9 +5,9 @@
 //
 //	store --Add--> Key --Show--> view --Eval--> changes --Apply--> Key --Commit--> store
 //
-// A Key keeps the elements that were loaded or written in two orders: by name (for a list, by position) and by score. It also keeps the
-// ranges in which it has every stored element. A cursor walks one order within such a range. Where the range ends too early, Show says what
-// to load. A rank is the rank among the stored elements, corrected by the pending writes before it.
+// A Key keeps the elements that were loaded or written in three orders: by name (for a list, by position), by score, and for the searches
+// of a list by value. It also keeps the ranges in which it has every stored element. A cursor walks one order within such a range. Where the
+// range ends too early, Show says what to load. A rank is the rank among the stored elements, corrected by the pending writes before it.
 //
 // The package is pure. See docs/design/collections.md.
 package draft

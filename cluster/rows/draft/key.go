@@ -23,6 +23,8 @@ type collection struct {
 	byName   order                 // has every element
 	byScore  order                 // has the members of a sorted set once scored is set
 	scored   bool
+	byValue  order // has the live elements of a list once searched is set
+	searched bool
 
 	known   []object.Span     // ranges of both orders in which every stored element was loaded; sorted and disjoint
 	exact   []object.Span     // the latest ranges in which the deleted elements were loaded too
@@ -169,6 +171,9 @@ func (d *Key) addElement(e *object.ElementState) {
 	if d.scored && e.Sub[0] == object.SubZSetMember {
 		d.index(&added)
 	}
+	if added.state&live != 0 {
+		d.markValue(added.at, true)
+	}
 }
 
 // index puts a member into the order by score: at its stored score and at its present score.
@@ -228,6 +233,7 @@ func (d *Key) followClear() {
 		return
 	}
 	d.byScore, d.scored = order{}, false
+	d.byValue, d.searched = order{}, false
 	for l := range d.byName.leaves {
 		f := &d.byName.leaves[l]
 		for i := 0; i < len(f.entries) && int(f.counts[0]) < len(f.entries); i++ {
@@ -267,8 +273,10 @@ func (d *Key) Apply(c *object.Change, stamp object.Stamp) {
 	if scored && f.entries[i].state&live != 0 {
 		d.byScore.mark(d.scoreKey(e), at, live, false)
 	}
+	d.markValue(at, false)
 	d.applyTo(d.elements[at:at+1], c, stamp)
 	lives := k.Shows(&e.Row)
+	d.markValue(at, lives)
 	if f.set(i, live, lives); scored && lives {
 		d.byScore.mark(d.scoreKey(e), at, live, true)
 	}

@@ -123,29 +123,38 @@ func (o *order) mark(key []byte, at int32, s state, on bool) {
 }
 
 // before counts the entries before a key.
-func (o *order) before(key []byte) (c counts) {
-	if len(o.leaves) == 0 {
-		return c
-	}
-	l, i, _ := o.seek(key)
-	for j := range o.leaves[:l] {
-		for s := range c {
-			c[s] += o.leaves[j].counts[s]
-		}
-	}
-	for j := range i {
-		c[o.leaves[l].entries[j].state]++
-	}
+func (o *order) before(key []byte) counts { return *o.between(nil, key) }
+
+// between counts the entries from one key on, before another. REQUIRES: from is not behind to.
+func (o *order) between(from, to []byte) *counts {
+	c := new(counts)
+	o.count(c, from, to)
 	return c
 }
 
-// between counts the entries from one key on, before another.
-func (o *order) between(from, to []byte) *counts {
-	c, less := o.before(to), o.before(from)
-	for s := range c {
-		c[s] -= less[s]
+// count adds the entries from one key on and before another to c.
+func (o *order) count(c *counts, from, to []byte) {
+	first, lo, _ := o.seek(from)
+	last, hi, _ := o.seek(to)
+	for l := first; l <= last && l < len(o.leaves); l++ {
+		f := &o.leaves[l]
+		part := f.entries
+		if l == last {
+			part = part[:hi]
+		}
+		if l == first {
+			part = part[min(lo, len(part)):]
+		}
+		if len(part) == len(f.entries) {
+			for s := range c {
+				c[s] += f.counts[s]
+			}
+			continue
+		}
+		for i := range part {
+			c[part[i].state]++
+		}
 	}
-	return &c
 }
 
 // The entries that nth counts are those whose state is live under one of these masks.
