@@ -73,51 +73,63 @@ func (key Key) loadInPlaceOf(sample *object.Sample) error {
 }
 
 func (key Key) loadPicks(s *Scratch, sample *object.Sample, w *elementcache.Window) error {
-	for _, sub := range sample.Subs {
+	for _, sub := range sortedSubs(sample.Subs) {
 		if err := key.loadElement(s, sub); err != nil {
 			return err
 		}
 	}
 	for len(sample.Subs) < sample.Most {
-		sub := w.Pick()
-		if sub == nil { // the fields have expired
-			return key.loadInPlaceOf(sample)
+		picks := make([][]byte, sample.Most-len(sample.Subs))
+		for i := range picks {
+			if picks[i] = w.Pick(); picks[i] == nil { // the fields have expired
+				return key.loadInPlaceOf(sample)
+			}
 		}
-		if err := key.loadIfAlive(s, sample, w, sub); err != nil {
+		alive, err := key.loadAlive(s, w, picks)
+		if err != nil {
 			return err
 		}
+		sample.Subs = append(sample.Subs, alive...)
 	}
 	return nil
 }
 
-func (key Key) loadPage(s *Scratch, sample *object.Sample, w *elementcache.Window) error {
-	sample.Subs = nil
+func (key Key) loadPage(s *Scratch, sample *object.Sample, w *elementcache.Window) (err error) {
 	subs, end := w.Page(sample.Cursor, sample.Most)
-	slices.SortFunc(subs, bytes.Compare) // the view is sorted
-	for _, sub := range subs {
-		if err := key.loadIfAlive(s, sample, w, sub); err != nil {
-			return err
-		}
-	}
+	sample.Subs, err = key.loadAlive(s, w, subs)
 	sample.End = end
-	return nil
+	return err
 }
 
-// loadIfAlive adds an element to the sample and to the view. A dead element is removed from the window instead.
-func (key Key) loadIfAlive(s *Scratch, sample *object.Sample, w *elementcache.Window, sub []byte) error {
-	e, stored, err := key.readElement(s, sub)
-	if err != nil {
-		return err
+// loadAlive adds the live elements among some subs to the view, and returns their subs in the given order. A dead element is removed from the
+// window instead.
+func (key Key) loadAlive(s *Scratch, w *elementcache.Window, subs [][]byte) ([][]byte, error) {
+	k, had := key.state, len(key.state.Elements)
+	defer sortAdded(k, had)
+	var dead [][]byte
+	for _, sub := range sortedSubs(subs) {
+		e, stored, err := key.readElement(s, sub)
+		switch {
+		case err != nil:
+			return nil, err
+		case !stored || !k.Shows(&e):
+			w.Remove(sub)
+			dead = append(dead, sub)
+		case !holdsElement(k.Elements[:had], sub):
+			addStored(k, sub, &e)
+		}
 	}
-	if !stored || !key.state.Shows(&e) {
-		w.Remove(sub)
-		return nil
-	}
-	if at, known := key.state.FindElement(sub); !known {
-		key.state.InsertElement(at, sub).Row = e
-	}
-	sample.Subs = append(sample.Subs, sub)
-	return nil
+	return slices.DeleteFunc(subs, func(sub []byte) bool {
+		_, found := slices.BinarySearchFunc(dead, sub, bytes.Compare)
+		return found
+	}), nil
+}
+
+// sortedSubs returns the different subs in the order of a view. A load in that order moves no element of the view.
+func sortedSubs(subs [][]byte) [][]byte {
+	sorted := slices.Clone(subs)
+	slices.SortFunc(sorted, bytes.Compare)
+	return slices.CompactFunc(sorted, bytes.Equal)
 }
 
 // fixPicks replaces random picks with what replicas compare: the picked elements, or else all.
@@ -127,7 +139,7 @@ func fixPicks(rs *object.ReadSet, keys []object.KeyState) {
 		if e.Sample == nil || !e.Sample.Pick {
 			return false
 		}
-		for _, sub := range e.Sample.Subs {
+		for _, sub := range sortedSubs(e.Sample.Subs) {
 			named = append(named, object.ElementRef{Key: e.Key, Sub: sub})
 		}
 		if e.Sample.Named() {

@@ -19,7 +19,6 @@ func TestLongInspection(t *testing.T) {
 		op, _ := s.parse(byteArgs([]string{"OBJECT", "ENCODING", key}))
 		count := object.ReadSet{Keys: op.Reads().Keys, Elements: []object.ElementRef{{Count: true}}}
 		view := object.View{Keys: []object.KeyState{s.load(&count, 0, s.now)}}
-		view.Keys[0].Long = true
 		if v := op.Eval(&object.Input{}, &view, new(object.Mutation)); v.Str != encoding || show(v) != show(s.do("OBJECT", "ENCODING", key)) {
 			t.Errorf("OBJECT ENCODING %s: %s", key, show(v))
 		}

@@ -16,6 +16,11 @@ var sortStories = map[string]string{
 		SORT l BY nosort -> *6 $1 3 $1 1 $1 2 $2 10 $2 -1 $3 1.5
 		SORT l BY nosort LIMIT 1 3 -> *3 $1 1 $1 2 $2 10
 		SORT l BY nosort DESC -> *6 $3 1.5 $2 -1 $2 10 $1 2 $1 1 $1 3
+		SORT l BY nosort DESC LIMIT 4 3 -> *2 $1 1 $1 3
+		SORT l BY nosort LIMIT -1 1 -> *1 $1 3
+		SORT l BY nosort LIMIT 1 0 -> *0
+		SORT l BY nosort LIMIT 6 1 -> *0
+		SORT no BY nosort LIMIT 0 1 -> *0
 		SORT l GET # GET # LIMIT 0 1 -> *2 $2 -1 $2 -1
 		SORT_RO l LIMIT 0 1 -> *1 $2 -1
 		SORT no -> *0
@@ -32,7 +37,11 @@ var sortStories = map[string]string{
 		SORT z BY nosort -> *3 $2 30 $1 4 $1 5
 		SORT z BY nosort DESC -> *3 $1 5 $1 4 $2 30
 		SORT z BY nosort DESC LIMIT 0 1 -> *1 $1 5
+		SORT z BY nosort LIMIT 1 5 -> *2 $1 4 $1 5
+		SORT z BY nosort LIMIT 3 1 -> *0
+		SORT s BY nosort LIMIT 1 1 -> *1 $1 3
 		SET v 1 -> +OK
+		SORT v BY nosort LIMIT 0 1 -> -WRONGTYPE Operation against a key holding the wrong kind of value
 		SORT v -> -WRONGTYPE Operation against a key holding the wrong kind of value
 		HSET h a 1 -> :1
 		SORT h -> -WRONGTYPE Operation against a key holding the wrong kind of value`,

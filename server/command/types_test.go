@@ -284,7 +284,7 @@ func TestReadSets(t *testing.T) {
 		"ZUNIONSTORE to 2 to z": "0:* 1:*",
 		"TYPE k":                "", "EXISTS k m": "", "DEL k": "", "GET no": "", "EXPIRE m 1": "", "PERSIST m": "", "OBJECT REFCOUNT m": "", "SET x 1 NX": "",
 		"RPUSH l a b": "0:#", "LPUSHX l a": "0:#", "LLEN l": "0:#", "LRANGE l 0 -1": "0:*",
-		"RENAME k x": "0:*", "RENAME x x": "", "COPY x k": "0:*", "OBJECT ENCODING x": "0:*", "MEMORY USAGE x": "",
+		"RENAME k x": "0:*", "RENAME x x": "", "COPY x k": "0:*", "OBJECT ENCODING no": "0:#", "MEMORY USAGE x": "",
 	} {
 		s.do(words(line)...)
 		if got := readElements(s); got != want || s.read.Blind {

@@ -194,6 +194,9 @@ type combining struct {
 func (f combining) on(keys [][]byte, db uint8) *combined {
 	o := &combined{combining: f, aggregate: addScores, limit: math.MaxInt64}
 	o.fill(keys, f.targets(), db)
+	if o.countsOneKey() {
+		o.elements[0] = object.ElementRef{Count: true}
+	}
 	if f.combine == setUnion || len(o.elements) == 1 {
 		return o
 	}
@@ -202,7 +205,7 @@ func (f combining) on(keys [][]byte, db uint8) *combined {
 		o.operands.kinds = append(o.operands.kinds, object.SubZSetMember)
 	}
 	for _, e := range o.elements {
-		o.operands.all = append(o.operands.all, operand{key: e.Key})
+		o.operands.all = append(o.operands.all, operand{key: e.Key, first: smallSet})
 	}
 	o.operands.all[0].whole = o.operands.subtract
 	o.elements = o.operands.reads()
@@ -213,6 +216,9 @@ func (f combining) on(keys [][]byte, db uint8) *combined {
 func (o *combined) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.Keys, Elements: o.elements, Open: o.operands.looksUp(), Confined: true}
 }
+
+// countsOneKey reports whether the reply is the size of the only source.
+func (o *combined) countsOneKey() bool { return o.count && len(o.Keys) == 1 }
 
 func (f combining) targets() int {
 	if f.store {
@@ -317,7 +323,14 @@ func (o *combined) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	if o.bad != "" {
 		return o.bad.Value()
 	}
-	widened := o.operands.all != nil && o.operands.widen(v)
+	if o.countsOneKey() {
+		return resp.Int(min(int64(memberCount(&v.Keys[0])), o.limit))
+	}
+	limited := o.limit < math.MaxInt64
+	if limited && int64(len(intersect(o.inputs(v), o.aggregate))) >= o.limit { // further members cannot change the reply
+		return resp.Int(o.limit)
+	}
+	widened := o.operands.all != nil && o.operands.widen(v, limited)
 	if widened {
 		o.elements = o.operands.reads()
 		m.ReadMore()
@@ -366,7 +379,7 @@ func (o *combined) inputs(v *object.View) (sets []weighted) {
 }
 
 // An intersection has only members of its smallest source, and a difference only members of its first. That source is the base. It is read
-// whole, and its members are looked up in each source that is much larger.
+// whole, and its members are looked up in each source that is much larger. A count with a LIMIT first tries growing prefixes of the base.
 
 const (
 	// smallSet is how many members of each source are read at first. So small sets need one round trip in a cluster.
@@ -380,6 +393,7 @@ const (
 // operand is what an intersection or a difference reads of one source: its first members, some members by name, or all.
 type operand struct {
 	key    int
+	first  int // how many of the first members
 	whole  bool
 	subs   [][]byte // of the members that are looked up, sorted
 	rounds int      // how often subs has grown
@@ -411,7 +425,7 @@ func (o *operands) reads() (refs []object.ElementRef) {
 			}
 		default:
 			for _, kind := range o.kinds {
-				refs = append(refs, object.ElementRef{Key: p.key, Run: runOfKind(kind, smallSet)})
+				refs = append(refs, object.ElementRef{Key: p.key, Run: runOfKind(kind, p.first)})
 			}
 		}
 	}
@@ -431,13 +445,17 @@ func (o *operands) complete(p *operand, k *object.KeyState) bool {
 	return memberCount(k) < smallSet && !slices.ContainsFunc(o.kinds, func(kind byte) bool { return !k.Reaches(runOfKind(kind, 0)) })
 }
 
-// widen extends the read set if the view does not decide the result, and reports whether it has.
-func (o *operands) widen(v *object.View) (widened bool) {
+// widen extends the read set if the view does not decide the result, and reports whether it has. limited says that a part of the result may
+// be enough.
+func (o *operands) widen(v *object.View, limited bool) (widened bool) {
 	base := &o.all[0]
 	for i := 1; i < len(o.all) && !o.subtract; i++ {
 		if p := &o.all[i]; memberCount(&v.Keys[p.key]) < memberCount(&v.Keys[base.key]) {
 			base = p
 		}
+	}
+	if limited && o.widenPrefix(v, base) {
+		return true
 	}
 	from := &v.Keys[base.key]
 	size, known := memberCount(from), o.complete(base, from)
@@ -452,6 +470,26 @@ func (o *operands) widen(v *object.View) (widened bool) {
 		}
 	}
 	return widened
+}
+
+// widenPrefix looks the first members of the base up in the other sources, or else reads more of them. It returns false once reading the
+// whole base is cheaper.
+func (o *operands) widenPrefix(v *object.View, base *operand) (widened bool) {
+	from := &v.Keys[base.key]
+	most := min(memberCount(from)/lookupRatio, maxRun)
+	if base.whole || base.subs != nil || base.first > most {
+		return false
+	}
+	for i := range o.all {
+		p := &o.all[i]
+		if k := &v.Keys[p.key]; p != base && !o.complete(p, k) {
+			widened = p.lookUp(from, command.ElementKind(k.Type())) || widened
+		}
+	}
+	if !widened {
+		base.first *= lookupRatio
+	}
+	return base.first <= most
 }
 
 // lookUp adds the members of the base to those that are read by name, and reports whether any was new.

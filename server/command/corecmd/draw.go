@@ -175,8 +175,8 @@ func (o *sampling) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.Keys[:], Elements: o.elements[:]}
 }
 
-// drawMax is the largest count for which only the picked elements are read.
-const drawMax = 1024
+// drawMax is the largest count for which only the picked elements are read. They come from one window of names, which has several times as many.
+const drawMax = 10_000
 
 // picking is fill for the count of a random pick.
 func (o *sampling) picking(t object.Type, key []byte, db uint8, count int64) {
@@ -207,7 +207,7 @@ func (o *sampling) pick(k *object.KeyState, count int64, random uint64, m *objec
 	if int64(len(picked)) == n {
 		return picked, true
 	}
-	if o.sample.Subs, o.sample.Most = nil, 2*o.sample.Most; o.sample.Most > 8*drawMax {
+	if o.sample.Subs, o.sample.Most = nil, 2*o.sample.Most; o.sample.Most > 4*drawMax {
 		o.elements[0] = command.LiveRef(0)
 	}
 	m.ReadMore()

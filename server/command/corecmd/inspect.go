@@ -12,36 +12,58 @@ const errNoAccessTimes resp.Error = "ERR Access times are not kept, idle time no
 // embstrMax is the greatest length in bytes of what Redis 7.0 keeps as embstr.
 const embstrMax = 44
 
-func parseEncoding(args [][]byte, db uint8) (command.Op, resp.Value) {
-	return onLongKey(object.TypeNone, args[2], db, evalEncoding, evalLongEncoding), resp.Value{}
+// encoding is OBJECT ENCODING: https://redis.io/commands/object-encoding, by the value alone. It reads the elements of a collection only if
+// their number is within the limit of their type.
+type encoding struct {
+	command.OneKey
+	limits   command.Limits
+	elements [1]object.ElementRef
 }
 
-// evalEncoding: https://redis.io/commands/object-encoding, by the value alone.
-func evalEncoding(_ *object.Input, k *object.KeyState, _ *object.Mutation) resp.Value {
-	switch t := k.Type(); {
+func (l settings) parseEncoding(args [][]byte, db uint8) (command.Op, resp.Value) {
+	return &encoding{OneKey: command.OnKey(args[2], db), limits: l.Limits, elements: [1]object.ElementRef{{Count: true}}}, resp.Value{}
+}
+
+// Reads implements Op.
+func (o *encoding) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.Keys[:], Elements: o.elements[:]}
+}
+
+// Eval implements Op.
+func (o *encoding) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	k := &v.Keys[0]
+	t := k.Type()
+	var packed []command.Element
+	switch limit, limited := o.limits.PackLimit(t); {
 	case t == object.TypeNone:
 		return resp.Nil()
-	case object.Paged(k), k.UnloadedLen() > embstrMax:
-		return resp.BulkString("raw")
-	case t != object.TypeString:
-		return resp.BulkString(typeOf(t).Encoding(k, command.LiveElements(k, t)))
+	case t == object.TypeString:
+		return resp.BulkString(stringEncoding(k))
+	case !limited || memberCount(k) > limit.Entries:
+	case !k.SeesAll():
+		o.elements[0] = command.LiveRef(0)
+		m.ReadMore()
+		return resp.Value{}
+	default:
+		if elements := command.LiveElements(k, t); limit.Packs(elements) {
+			packed = elements
+		}
+	}
+	return resp.BulkString(typeOf(t).Encoding(k, packed))
+}
+
+func stringEncoding(k *object.KeyState) string {
+	if object.Paged(k) || k.UnloadedLen() > embstrMax {
+		return "raw"
 	}
 	t, _ := k.Text()
 	switch {
 	case t.IsInt:
-		return resp.BulkString("int")
+		return "int"
 	case len(t.Bytes) <= embstrMax:
-		return resp.BulkString("embstr")
+		return "embstr"
 	}
-	return resp.BulkString("raw")
-}
-
-// evalLongEncoding is for a collection that has more than packedMax elements.
-func evalLongEncoding(_ *object.Input, k *object.KeyState, _ *command.Long) resp.Value {
-	if object.Paged(k) {
-		return resp.BulkString("raw")
-	}
-	return resp.BulkString(typeOf(k.Type()).Encoding(k, nil))
+	return "raw"
 }
 
 // ifThere answers with reply for a key that exists, and with nil for a missing key.
@@ -97,31 +119,4 @@ func parseMemoryUsage(args [][]byte, db uint8) (command.Op, resp.Value) {
 		}
 		return resp.Int(k.Row.Size(k.Database).Total(keyLen))
 	}), resp.Value{}
-}
-
-// limitedEncoding is OBJECT ENCODING under the present limits.
-type limitedEncoding struct {
-	*longKey
-	limits command.Limits
-}
-
-func (l settings) parseEncoding(args [][]byte, db uint8) (command.Op, resp.Value) {
-	op, reply := parseEncoding(args, db)
-	return &limitedEncoding{op.(*longKey), l.Limits}, reply
-}
-
-// Eval implements Op.
-func (o *limitedEncoding) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	k := &v.Keys[0]
-	switch limit, limited := o.limits.PackLimit(k.Type()); {
-	case !limited:
-	case k.Long && !o.elements[0].InView && limit.MayPack(k):
-		o.elements[0] = command.LiveRef(0)
-		m.ReadMore()
-		return resp.Value{}
-	case !k.Long && !limit.Packs(command.LiveElements(k, k.Type())):
-		o.LookUp(k)
-		return evalLongEncoding(in, k, nil)
-	}
-	return o.longKey.Eval(in, v, m)
 }

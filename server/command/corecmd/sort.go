@@ -13,6 +13,7 @@ import (
 // sortElements is SORT and SORT_RO: https://redis.io/commands/sort. If a pattern names other keys, patternSort runs it.
 type sortElements struct {
 	sources
+	page                               *sortPage // reads in place of the whole source, unless it is nil
 	store, unsorted, descending, alpha bool
 	offset, limit                      int64
 	by                                 sortPattern
@@ -54,6 +55,9 @@ func (l settings) sorting(name string) command.Parser {
 		} else {
 			o.fill(args[1:2], 0, db)
 		}
+		if o.unsorted && o.limit >= 0 && o.limit <= maxRun {
+			o.page = new(sortPage)
+		}
 		if o.gets == nil {
 			o.gets = []sortPattern{{self: true}}
 		}
@@ -64,15 +68,80 @@ func (l settings) sorting(name string) command.Parser {
 	}
 }
 
+// Reads implements Op.
+func (o *sortElements) Reads() object.ReadSet {
+	return object.ReadSet{Keys: o.Keys, Elements: o.refs(o.At(o.first))}
+}
+
+// refs returns what is read of the source.
+func (o *sortElements) refs(key int) []object.ElementRef {
+	switch p := o.page; {
+	case p == nil:
+		return []object.ElementRef{command.LiveRef(key)}
+	case p.shows == object.TypeList:
+		ref := p.list
+		ref.Key = key
+		return []object.ElementRef{ref}
+	case p.shows == object.TypeSortedSet:
+		return p.zset.elements(key)
+	}
+	return []object.ElementRef{{Key: key, Count: true}}
+}
+
+// sortPage is what a SORT reads if it has a LIMIT and keeps the order of its source: first the type, and then a range of indexes.
+type sortPage struct {
+	shows object.Type       // the type that it reads; TypeNone at first
+	list  object.ElementRef // of a list
+	zset  part              // of a sorted set
+}
+
+// selected returns the elements within LIMIT, where their order does not depend on other keys. If the view has too few, m says so.
+func (o *sortElements) selected(k *object.KeyState, m *object.Mutation) (some [][]byte, err resp.Error) {
+	if o.page == nil || !k.Exists() {
+		some, err = o.sorted(k)
+		return o.part(some), err
+	}
+	r := reach{side: object.Head, n: max(o.limit, 1), skip: min(max(o.offset, 0), math.MaxInt32-maxRun)}
+	if o.descending {
+		r.side = object.Tail
+	}
+	switch p, t := o.page, k.Type(); {
+	case t != object.TypeList && t != object.TypeSortedSet:
+		o.page = nil
+		m.ReadMore()
+	case t != p.shows:
+		ranks := selection{by: byIndex, reverse: o.descending, first: r.skip, last: r.skip + r.n - 1}
+		*p = sortPage{shows: t, list: r.ref(0), zset: newPart(ranks)}
+		m.ReadMore()
+	case t == object.TypeList:
+		found, _ := r.of(k, &p.list, m)
+		for _, e := range found {
+			some = append(some, e.Value)
+		}
+	default:
+		members, ok := p.zset.members(k)
+		if !ok {
+			m.ReadMore()
+		}
+		for _, member := range members {
+			some = append(some, member.name)
+		}
+	}
+	return some[:min(int64(len(some)), o.limit)], ""
+}
+
 // Eval implements Op.
 func (o *sortElements) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	k := &v.Keys[o.At(o.first)]
 	o.LookUp(k)
-	all, err := o.sorted(k)
-	if err != "" {
+	some, err := o.selected(k, m)
+	switch {
+	case err != "":
 		return err.Value()
+	case m.WantsMore():
+		return resp.Value{}
 	}
-	shown := plainValues(o.part(all), o.gets)
+	shown := plainValues(some, o.gets)
 	if !o.store {
 		return sortReply(shown)
 	}
@@ -293,11 +362,11 @@ func (x *patternSort) run() resp.Value {
 			return errSortGetSlots.Value()
 		}
 	}
-	all, err := x.ordered()
+	some, err := x.ordered()
 	if err != "" {
 		return err.Value()
 	}
-	shown, err := x.lookUpAll(x.part(all), x.gets)
+	shown, err := x.lookUpAll(some, x.gets)
 	switch {
 	case err != "":
 		return err.Value()
@@ -313,12 +382,14 @@ func (x *patternSort) run() resp.Value {
 	return x.steps.Call(store)
 }
 
-// read runs a step that only looks at keys.
-func (x *patternSort) read(reads object.ReadSet, look func(v *object.View)) resp.Error {
-	var op command.Op = &inline{reads: reads, eval: func(_ *object.Input, v *object.View, _ *object.Mutation) resp.Value {
-		look(v)
+// read runs a step that only looks at keys. A look that asks to read more changes the step's read set.
+func (x *patternSort) read(reads object.ReadSet, look func(v *object.View, m *object.Mutation, next *object.ReadSet)) resp.Error {
+	step := &inline{reads: reads}
+	step.eval = func(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+		look(v, m, &step.reads)
 		return resp.OK()
-	}}
+	}
+	var op command.Op = step
 	call := x.steps.Call
 	if x.readOnly {
 		if call = x.steps.Read; x.events&command.EventMiss != 0 {
@@ -331,14 +402,16 @@ func (x *patternSort) read(reads object.ReadSet, look func(v *object.View)) resp
 	return ""
 }
 
-// ordered returns all elements in the order that is asked for.
+// ordered returns the elements within LIMIT, in the order that is asked for.
 func (x *patternSort) ordered() (all [][]byte, err resp.Error) {
 	weighed := x.by.starred && !x.unsorted
-	bad := x.read(object.ReadSet{Keys: []object.KeyRef{x.key}, Elements: []object.ElementRef{command.LiveRef(0)}}, func(v *object.View) {
+	reads := object.ReadSet{Keys: []object.KeyRef{x.key}, Elements: x.refs(0)}
+	bad := x.read(reads, func(v *object.View, m *object.Mutation, next *object.ReadSet) {
 		if weighed {
 			all, err = sortable(&v.Keys[0])
 		} else {
-			all, err = x.sorted(&v.Keys[0])
+			all, err = x.selected(&v.Keys[0], m)
+			next.Elements = x.refs(0)
 		}
 	})
 	switch {
@@ -351,7 +424,8 @@ func (x *patternSort) ordered() (all [][]byte, err resp.Error) {
 	if err != "" {
 		return nil, err
 	}
-	return all, x.byWeight(all, weights)
+	err = x.byWeight(all, weights)
+	return x.part(all), err
 }
 
 // byWeight sorts elements by their weights, and those of equal weight by their bytes. A missing weight is 0, or with ALPHA the least.
@@ -413,7 +487,7 @@ func (x *patternSort) lookUpAll(elements [][]byte, patterns []sortPattern) ([]so
 		return values, ""
 	}
 	x.steps.CheckLoad(len(keys.Keys) * command.KeyCost)
-	return values, x.read(object.ReadSet{Keys: keys.Keys, Elements: fields}, func(v *object.View) {
+	return values, x.read(object.ReadSet{Keys: keys.Keys, Elements: fields}, func(v *object.View, _ *object.Mutation, _ *object.ReadSet) {
 		for i := range values {
 			if p := &patterns[i%len(patterns)]; p.starred {
 				values[i] = p.value(&v.Keys[place[i]])

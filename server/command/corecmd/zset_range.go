@@ -120,7 +120,10 @@ func (s *selection) scoreBounds() (from, to []byte) {
 
 // mostOfRange returns how many members of the range have to be seen; 0 for all.
 func (p *part) mostOfRange() int {
-	if p.limit < 0 || p.offset < 0 || p.offset+p.limit < 0 || p.offset+p.limit > math.MaxInt32 {
+	if p.offset < 0 { // the reply is empty
+		return 1
+	}
+	if p.limit < 0 || p.offset+p.limit < 0 || p.offset+p.limit > math.MaxInt32 {
 		return 0
 	}
 	return int(max(p.offset+p.limit, 1))

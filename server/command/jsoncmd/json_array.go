@@ -124,14 +124,14 @@ func parseJSONArrIndex(args [][]byte, db uint8) (command.Op, resp.Value) {
 		return nil, bad.Value()
 	}
 	text := args[3]
-	return newJSONItemsOp(args[1:3], db, 0, -1, func(r *jsonRun, path jsonpath.Path) resp.Value {
+	return newJSONItemsOp(args[1:3], db, start, cmp.Or(stop, -1), func(r *jsonRun, path jsonpath.Path) resp.Value {
 		wanted := r.parse(text)
 		return r.read(path, jsonArray, func(v *jsonvalue.Value) resp.Value {
 			if err := r.paths.Visit(v); err != nil {
 				return r.fail(documentError(err))
 			}
-			for i, end := nearestItem(start, v), jsonpath.Clamp(cmp.Or(stop, v.Len()), v.Len()); i < end; i++ {
-				if v.Items[i].Equal(&wanted.Value) {
+			for i, end := nearestItem(start, v), jsonpath.Clamp(cmp.Or(stop, v.Size()), v.Size()); i < end; i++ {
+				if v.Items[i-int(v.Before)].Equal(&wanted.Value) {
 					return resp.Int(int64(i))
 				}
 			}
