@@ -72,6 +72,7 @@ type cost [len(costUnits)]int64
 
 // A count of the small key is raised to its floor, which is for each replica. A small key is often cached whole, while a large key needs
 // one block of its ranks, or reads ahead. The small key lacks most elements that many calls name, so each further call raises the floor.
+// So does each item of a reply, since random picks repeat in the small key.
 var costUnits = [...]struct {
 	name           string
 	floor, perCall int64
@@ -88,7 +89,7 @@ type costSample struct {
 	step  *costtable.Step
 	tags  []string // the history, the cluster and the way
 	cost  cost
-	calls int64
+	calls int64 // or the items of one reply
 }
 
 // costExcess is a count that has grown too much. Its tags include its unit.
@@ -274,12 +275,20 @@ func (r *costRun) line(line costtable.Line, wayName string, run servertest.Runne
 	for _, step := range line.Steps {
 		r.take()
 		reply = run(r.client, costtable.Arguments(step.Command, r.size, reply))[0]
-		samples = append(samples, costSample{step, tags, r.finish(), 1})
+		samples = append(samples, costSample{step, tags, r.finish(), callsOf(step, reply)})
 		if !isCostReply(step, reply) {
 			r.t.Errorf("%s (%s, size %d): got %.200s, want %s", step.Command, strings.Join(tags, ", "), r.size, servertest.Show(reply), step.Reply)
 		}
 	}
 	return samples
+}
+
+// callsOf returns costSample.calls of a single command.
+func callsOf(step *costtable.Step, reply resp.Value) int64 {
+	if step.Whole {
+		return 1
+	}
+	return int64(max(len(reply.Elems), 1))
 }
 
 // many runs each command of costtable.Key.Many on many elements in one operation, and checks the first reply.

@@ -28,7 +28,8 @@ var mixedLines = []string{
 	"LPUSH L a? b? c?", "RPUSH L a? b?", "LPOP L #", "RPOP L #", "LPOP L", "LMOVE L L LEFT RIGHT", "LINDEX L ?", "LINDEX L -?", "LSET L ? s?", "LLEN L",
 	"LRANGE L 12# 12#", "LRANGE L -12# -12#", "LRANGE L 0 #", "LRANGE L -# -1", "LRANGE L 24# 2999", "LTRIM L 1 -3", "LINSERT L AFTER # i?", "LREM L 1 #",
 	"LREM L 1 ?", "LREM L -1 9#", "LREM L 0 9#", "LINSERT L BEFORE 9# 9#", "LINSERT L AFTER 9# 9#", "LSET L ? 9#", "RPUSH L 9#", "LPOS L 9#",
-	"LPOS L 9# RANK -1 COUNT 2", "LPOS L 9# COUNT 0 MAXLEN 9#", "LPOS L ? RANK -1",
+	"LPOS L 9# RANK -1 COUNT 2", "LPOS L 9# COUNT 0 MAXLEN 9#", "LPOS L ? RANK -1", "LPOS L 9# RANK -2 MAXLEN 2#0",
+	"SORT L BY nosort LIMIT ? #", "SORT Z BY nosort DESC LIMIT ? #", "ZINTERCARD 2 Z S LIMIT #",
 	"HSET H @ v?", "HDEL H @", "HGET H @", "HLEN H", "SADD S n#", "SREM S n# @", "SCARD S", "EXISTS Z L", "APPEND T #", "GET T",
 }
 
@@ -40,8 +41,12 @@ func randomLine(rnd *rand.Rand, size int) string {
 	if rnd.IntN(400) == 0 {
 		lines = rareLines
 	}
+	return expandLine(rnd, lines[rnd.IntN(len(lines))], size)
+}
+
+func expandLine(rnd *rand.Rand, line string, size int) string {
 	var b strings.Builder
-	for _, c := range lines[rnd.IntN(len(lines))] {
+	for _, c := range line {
 		switch c {
 		case '?':
 			b.WriteString(strconv.Itoa(rnd.IntN(size)))
@@ -90,6 +95,31 @@ func TestDraftsAnswerAsPlainCommands(t *testing.T) {
 				wantAsPlain(primary, []servertest.Runner{servertest.InMulti, inScript}[rnd.IntN(2)], plain, commands)
 				wantAsPlain(behind, servertest.InMulti, plain, reads)
 			}
+		}
+	})
+}
+
+// The searches of a list see the pending writes of their operation, whether the draft has parts of the list or all of it.
+func TestSearchesUnderPendingWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lines := []string{
+			"LSET L ? 9#", "LSET L ? 9#", "RPUSH L 9#", "LPUSH L 9#", "LREM L 1 9#", "LREM L -2 9#", "LREM L 1 ?", "LINSERT L AFTER 9# 9#",
+			"LPOS L 9#", "LPOS L 9# RANK -2 COUNT 2", "LPOS L 9# COUNT 0 MAXLEN ?", "LPOS L ?", "LPOS L ? RANK -1",
+		}
+		const size = 1500
+		rnd := rand.New(rand.NewPCG(testseed.First(), 0))
+		c, plain := servertest.NewServer(t).DialForward(), servertest.NewServer(t).DialForward()
+		fillCollections(c, "", size)
+		fillCollections(plain, "", size)
+		for round := range testseed.Size(200, 40) {
+			var commands [][]string
+			if round%4 == 0 {
+				commands = append(commands, keyed("LRANGE L 0 -1", ""))
+			}
+			for range 30 {
+				commands = append(commands, keyed(expandLine(rnd, lines[rnd.IntN(len(lines))], size), ""))
+			}
+			wantAsPlain(c, inScript, plain, commands)
 		}
 	})
 }
@@ -177,6 +207,28 @@ func TestLongOperationsAllocateLinearly(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+// A command by rank reads few elements, however many the script has removed or added elsewhere.
+func TestRanksUnderManyPendingWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, calls = 30_000, 20
+		w := servertest.NewCluster(t, 1, 1)
+		c := w.Dial(0)
+		fillCollections(c, "", size)
+		c.Want(":15000", keyed("ZRANK Z e015000", "")...) // the first rank walks the key
+		commands := [][]string{keyed("ZREMRANGEBYSCORE Z 0 1999", "")}
+		for i := range calls {
+			rank := fmt.Sprint(2000 + 1200*i)
+			commands = append(commands, keyed("ZREMRANGEBYRANK Z "+rank+" "+rank, ""))
+		}
+		w.Meter.RowsRead.Store(0)
+		inScript(c, commands...)
+		if n := w.Meter.RowsRead.Load(); n > size/2 {
+			t.Errorf("%d rows are read", n)
+		}
+		c.Want(fmt.Sprint(":", size-2000-calls), keyed("ZCARD Z", "")...)
 	})
 }
 

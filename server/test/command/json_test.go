@@ -305,13 +305,25 @@ func randomJSONCommand(r *rand.Rand) string {
 		"ARRAPPEND KEY ROOT.a ITEM", "ARRAPPEND KEY ROOT.a" + strings.Repeat(" ITEM I", 7), "ARRINSERT KEY ROOT.a I ITEM",
 		"ARRPOP KEY ROOT.a", "ARRPOP KEY ROOT.a 0", "ARRPOP KEY ROOT.a I",
 		"ARRTRIM KEY ROOT.a I -1", "ARRTRIM KEY ROOT.a 0 I", "ARRTRIM KEY ROOT.a 1 -2",
-		"ARRLEN KEY ROOT.a", "ARRINDEX KEY ROOT.a I", "GET KEY ROOT.a[I]", "GET KEY ROOT.a[I:J]", "GET KEY ROOT.o.NAME", "GET KEY ROOT",
+		"SET KEY ROOT.a[I] 3", "ARRLEN KEY ROOT.a",
+		"ARRINDEX KEY ROOT.a I", "ARRINDEX KEY ROOT.a 3 I J", "GET KEY ROOT.a[I]", "GET KEY ROOT.a[I:J]", "GET KEY ROOT.o.NAME", "GET KEY ROOT",
 		"OBJLEN KEY ROOT", "OBJLEN KEY ROOT.o", "OBJKEYS KEY ROOT", "OBJKEYS KEY ROOT.o", "GET KEY ROOT.a[I,J]", "DEL KEY ROOT.a[I,J]",
 	}
 	name, args, _ := strings.Cut(commands[r.IntN(len(commands))], " ")
 	return "JSON." + name + " " + strings.NewReplacer(
 		"NAME", fmt.Sprint("m", r.IntN(24)), "ITEM", fmt.Sprintf(`{"n":%d,"s":"%0300d"}`, r.IntN(99), 0),
 		"I", fmt.Sprint(r.IntN(70)-35), "J", fmt.Sprint(r.IntN(70)-35)).Replace(args)
+}
+
+// JSON.ARRINDEX loads only its range of a large array, and returns an index into the whole array.
+func TestJSONIndexWithinRange(t *testing.T) {
+	c := servertest.NewServer(t).DialForward()
+	c.Want("OK", "JSON.SET", "j", "$", `{"a":[`+jsonList(5000, "%d")+"]}")
+	for bounds, want := range map[string]string{
+		"3000 3010": ":3005", "3005 3006": ":3005", "3000 3005": ":-1", "3006 0": ":-1", "-1995 -1994": ":3005", "4000 10": ":-1", "-9999 9999": ":3005",
+	} {
+		c.Want(want, strings.Fields("JSON.ARRINDEX j .a 3005 "+bounds)...)
+	}
 }
 
 // The twin lies so deep in its document that it is one value, which each command parses whole.

@@ -14,6 +14,7 @@
 # A line is "command => reply", or several of these with " ; " between them. It runs several times, so it must undo its changes.
 #
 #   whole       before a command: COMMAND DOCS of Redis 8 lets its cost grow with the live elements, or its reply has the whole value.
+#               Do not use it for an option that limits the work of Redis, such as LIMIT, whatever COMMAND DOCS says of the command.
 #   once        before a line: it runs only after a restart, on a copy of the grown key, and need not undo its changes.
 #   standalone  after "once": a cluster refuses the line.
 #
@@ -140,6 +141,7 @@
     SRANDMEMBER K => "e*" ; SRANDMEMBER K 5 => 5 items
     SPOP K => "e*" ; SADD K $reply => :1 ; SPOP K 2 => 2 items ; SADD K $first $second => :2
     SRANDMEMBER K -1100 => 1100 items
+    OBJECT ENCODING K => "hashtable" ; SINTERCARD 1 K => all
     SSCAN K 0 => [* ["e*]]
     SINTER K {c}few => ["e007"] ; SINTERCARD 2 K {c}few => :1 ; SDIFF {c}few K => ["other"]
     SINTERSTORE T K {c}few => :1 ; SDIFFSTORE T {c}few K => :1 ; DEL T => :1
@@ -148,6 +150,14 @@
     once DUMP {c}few => "*" ; RESTORE-ASKING K 0 $reply REPLACE => OK
     once RENAME K T => OK
     once MOVE K 1 => :1
+
+# The first members of the other set are not in K.
+- name: two large sets
+  histories: [grown]
+  short: grown
+  add: SADD K $name ; SADD {c}other $name a$name ; ZADD {c}zset $score $name
+  lines: |
+    SINTERCARD 2 K {c}other LIMIT 5 => :5 ; ZINTERCARD 2 K {c}zset LIMIT 5 => :5 ; ZINTERCARD 2 {c}zset {c}other LIMIT 5 => :5
 
 - name: sorted set
   histories: [grown, thinned, trimmed, recreated]
@@ -170,6 +180,8 @@
     BZPOPMIN K 1 => [* "e001" "1"] ; BZPOPMAX K 1 => [* "e100" "100"] ; ZADD K 1 e001 100 e100 => :2
     ZMPOP 1 K MIN => [*"e001"*] ; BZMPOP 1 1 K MAX => [*"e100"*] ; ZADD K 1 e001 100 e100 => :2
     ZRANDMEMBER K => "e*"
+    ZRANGEBYSCORE K -inf +inf LIMIT -1 5 => [] ; OBJECT ENCODING K => "*" ; ZINTERCARD 1 K LIMIT 5 => :5
+    SORT K BY nosort LIMIT 2 5 => 5 items ; SORT_RO K BY nosort DESC LIMIT 0 1 GET # GET {c}of* => ["e100" nil]
     ZSCAN K 0 => [* ["e*]]
     ZINTER 2 K {c}few => ["e007"] ; ZINTERCARD 2 K {c}few => :1 ; ZDIFF 2 {c}few K => ["other"]
     ZRANGESTORE T K 0 9 => :10 ; ZINTERSTORE T 2 K {c}few => :1 ; ZDIFFSTORE T 2 {c}few K => :1
@@ -219,7 +231,8 @@
     LPUSHX K a => all ; RPUSHX K a => all ; LTRIM K 1 -2 => OK ; LTRIM K -9999999 9999999 => OK
     LINSERT K AFTER 1 a => all ; LREM K 1 a => :1
     whole LRANGE K 0 -1 => all ; whole LPOS K none => nil ; RPUSH K a => all ; whole LREM K 0 a => :1
-    whole SORT K LIMIT 0 1 => ["1"] ; whole SORT_RO K DESC LIMIT 0 1 => ["100"] ; whole SORT K BY nosort GET # LIMIT 0 1 => ["1"]
+    whole SORT K LIMIT 0 1 => ["1"] ; whole SORT_RO K DESC LIMIT 0 1 => ["100"]
+    SORT K BY nosort GET # LIMIT 0 1 => ["1"] ; SORT K BY nosort DESC LIMIT 0 1 GET {c}of* => [nil] ; OBJECT ENCODING K => "quicklist"
     LMOVE K T LEFT LEFT => "1" ; RPOPLPUSH T K => "1" ; RPOPLPUSH K T => "100" ; LMOVE T K LEFT RIGHT => "100"
     BRPOPLPUSH K K 1 => "100" ; BLMOVE K K LEFT RIGHT 1 => "100"
     BLPOP K 1 => [* "1"] ; BRPOP K 1 => [* "100"] ; LPUSH K 1 => :# ; RPUSH K 100 => all
@@ -232,6 +245,7 @@
   lines: |
     LINDEX K $half => "51" ; LINDEX K -$half => "51"
     LSET K $half 51 => OK
+    LPOS K none MAXLEN 50 => nil ; LPOS K 100 RANK -1 => all
     LINDEX K $most => "*" ; LSET K $most $reply => OK ; LINDEX K -$most => "*"
     LRANGE K $half $half => ["51"] ; LRANGE K $half -$half => ["51"] ; LRANGE K -$half $half => ["51"]
     LRANGE K $most -1 => 50 items ; LRANGE K 3 -$most => 48 items ; LRANGE K $most 9999999 => 50 items ; LRANGE K -9999999 -$most => 51 items
@@ -325,6 +339,7 @@
     JSON.ARRLEN K .list => all ; JSON.TYPE K .list => *array* ; JSON.NUMINCRBY K .n 1 => "#"
     JSON.ARRAPPEND K .list 2 => all ; JSON.ARRPOP K .list => "2"
     JSON.SET K $.list[7] 7 => OK ; JSON.GET K $.list[7] => "[7]" ; JSON.GET K $.list[7,8] => "[7,123456789]"
+    JSON.ARRINDEX K .list 0 10 20 => :-1 ; JSON.ARRINDEX K .list 1 -5 => all
     whole JSON.ARRINDEX K .list 1 => all ; whole JSON.ARRINSERT K .list 0 2 => all ; whole JSON.ARRTRIM K .list 1 -1 => all
 
 - name: Bloom filter

@@ -30,12 +30,6 @@
   when: The first call with an index over 1,024 from both ends
   reason: The node counts all elements, as for `ZRANK`. Later calls read a few hundred elements.
 
-- title: "`HRANDFIELD`, `SPOP`, `SRANDMEMBER`, `ZRANDMEMBER`"
-  commands: {set: [SRANDMEMBER K -1100]}
-  only: [grown, rows read or bytes read or bytes sent]
-  when: A count above 1,024
-  reason: The command loads the whole key.
-
 - title: Ranges and ranks of a sorted set
   commands: {sorted set: [any]}
   only: [thinned, rows skipped]
@@ -60,14 +54,10 @@
   when: After 64 ranges or ranks, or 256 picks, of one key in `MULTI` or a script
   reason: The operation loads the whole key if the key has at most 64 elements for each range or rank, or 16 for each pick.
 
-- commands: {hash: [OBJECT ENCODING]}
-  only: [grown, MULTI or script or two slots]
-  when: On a collection, in `MULTI` or a script
-  reason: The command loads the whole key.
-
-- commands: {paged string: [OBJECT ENCODING]}
-  when: On a string with pages
-  reason: The command loads a string of up to 512 KB, and any string in `MULTI` or a script.
+- commands: {two large sets: [SINTERCARD, ZINTERCARD]}
+  only: [two slots]
+  when: With `LIMIT`, in a script over several slots
+  reason: The command may read up to 16,000 members of the smallest key, and look them up in the other keys.
 
 - commands: {set: [RENAME, MOVE], string: [RENAME, RENAMENX, COPY, MOVE]}
   when: Always
