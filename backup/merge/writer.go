@@ -216,6 +216,6 @@ func (h *host) apply() error {
 	return err
 }
 
-func (*host) BeginBundles(*object.Fill) func()          { return func() {} }
+func (*host) BeginBundles(*object.Fill) (func(), bool)  { return func() {}, false }
 func (*host) KeyChanged([]byte, *object.KeyState, bool) {}
 func (*host) ElementChanged([]byte, *object.ElementRow) {}

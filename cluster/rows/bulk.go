@@ -9,8 +9,9 @@ import (
 
 // Bundling is the part of a Host that lets its batch hold the rows of a fill as bundles: see object.Bundler.
 type Bundling interface {
-	// BeginBundles lets the host bundle the writes of element rows and journal entries, until end is called.
-	BeginBundles(f *object.Fill) (end func())
+	// BeginBundles lets the host bundle the writes of element rows and journal entries, until end is called. copies says that it does: the bytes
+	// of an element row are then the caller's again when Put returns.
+	BeginBundles(f *object.Fill) (end func(), copies bool)
 }
 
 // loadBulk reads the live elements of a large collection into the state's Bulk. It is loadWhole for any other key.
@@ -92,15 +93,20 @@ func (f *Filler) Put(w Write, buf []byte) ([]byte, error) {
 		k.Fill = nil
 		return key.Put(w, buf), nil
 	}
-	defer key.host.BeginBundles(f.fill)()
+	end, copies := key.host.BeginBundles(f.fill)
+	defer end()
 	key.updateIndexes()
 	buf = key.unpack(buf)
 	view := k.Elements
+	var encoded []byte // the rows of the pieces
 	for piece := range f.fill.Pieces() {
 		if err := f.show(piece); err != nil {
 			return buf, fmt.Errorf("merge a piece: %w", err)
 		}
-		buf = key.putElements(buf) // first, so that the indexes know that the store lacks rows
+		if copies {
+			encoded = encoded[:0]
+		}
+		encoded = key.putElements(encoded) // first, so that the indexes know that the store lacks rows
 		key.updateIndexes()
 		journalElements(w, key)
 	}

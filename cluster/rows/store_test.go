@@ -17,7 +17,8 @@ type testHost struct {
 	batch      []object.Write
 	clock      object.HLC
 	purged     object.HLC
-	cost       int // rows and traces that scans have passed
+	cost       int  // rows and traces that scans have passed
+	copies     bool // bundles have begun
 }
 
 func newTestHost(t *testing.T, standalone bool, opts Options) *testHost {
@@ -66,6 +67,9 @@ func (h *testHost) Put(w object.Write) {
 	h.store.opts.Elements.Put(w.Key, w.Row)
 	if w.End != nil {
 		h.store.opts.Elements.Forget([]object.Write{w})
+	}
+	if h.copies {
+		w.Key, w.Row = bytes.Clone(w.Key), bytes.Clone(w.Row)
 	}
 	h.batch = append(h.batch, w)
 }
@@ -142,6 +146,10 @@ func (h *testHost) applyBatch() {
 	h.batch = nil
 }
 
-func (*testHost) BeginBundles(*object.Fill) func()          { return func() {} }
+func (h *testHost) BeginBundles(*object.Fill) (func(), bool) {
+	h.copies = true
+	return func() { h.copies = false }, true
+}
+
 func (*testHost) KeyChanged([]byte, *object.KeyState, bool) {}
 func (*testHost) ElementChanged([]byte, *object.ElementRow) {}

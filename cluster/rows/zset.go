@@ -62,9 +62,7 @@ func (x zsetIndex) update(key Key) {
 		}
 		if stays {
 			now = object.IndexSub(score, e.Sub)
-			r := object.IndexRow(&e.Row)
-			key.put(append(slices.Clip(row), now...), r.AppendRow(nil))
-			key.noteStored(now, &r)
+			putIndexRow(key, row, now, &e.Row)
 		}
 		if known == nil {
 			continue
@@ -80,6 +78,15 @@ func (x zsetIndex) update(key Key) {
 	if known != nil {
 		known.digest, _ = k.RankedDigest(object.SubZSetMember)
 	}
+}
+
+// putIndexRow stores the index row of a member under a sub. owner is the engine key of the key row.
+func putIndexRow(key Key, owner, sub []byte, member *object.ElementRow) {
+	r, keyLen := object.IndexRow(member), len(owner)+len(sub)
+	b := append(append(make([]byte, 0, keyLen+r.EncodedLen()), owner...), sub...)
+	b = r.AppendRow(b)
+	key.put(b[:keyLen:keyLen], b[keyLen:])
+	key.noteStored(sub, &r)
 }
 
 func (zsetIndex) drop(key Key) {
@@ -122,10 +129,7 @@ func (zsetIndex) indexStored(key Key) (some bool, err error) {
 		some = true
 		score, stays := k.IndexedScore(e)
 		if i, known := k.FindElement(sub); stays && (!known || !k.Elements[i].Dirty()) {
-			r := object.IndexRow(e)
-			at := object.IndexSub(score, sub)
-			key.put(key.rowKey(at), r.AppendRow(nil))
-			key.noteStored(at, &r)
+			putIndexRow(key, key.rowKey(nil), object.IndexSub(score, sub), e)
 		}
 		return true
 	})

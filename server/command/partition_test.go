@@ -146,6 +146,6 @@ func (p *partition) do(line string) resp.Value {
 	return a.reply
 }
 
-func (*partition) BeginBundles(*object.Fill) func()          { return func() {} }
+func (*partition) BeginBundles(*object.Fill) (func(), bool)  { return func() {}, false }
 func (*partition) KeyChanged([]byte, *object.KeyState, bool) {}
 func (*partition) ElementChanged([]byte, *object.ElementRow) {}
