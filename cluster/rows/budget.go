@@ -6,6 +6,7 @@ import "github.com/rondokv/rondo/datatype/object"
 const (
 	loadedCost    = 200 // its object.ElementState, and the rest of its row
 	evaluatedCost = 250 // its part of a reply or a mutation, and of the slices that grow meanwhile
+	describedCost = 12  // an object.PageBits, which stands for a page with its sub and its value
 )
 
 // loadBudget is the budget of an operation, as its loads ask it. The zero loadBudget allows everything.

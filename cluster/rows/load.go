@@ -104,6 +104,8 @@ func (st *Store) LoadElements(keys []object.KeyState, s *Scratch, slot object.Sl
 		case e.Run == nil && len(e.Sub) > 0 && !hasAllRows(key.state):
 			err = key.loadElement(s, e.Sub)
 		case e.Run == nil, key.state.AllElements:
+		case e.Run.BitCounts != nil:
+			err = key.loadBitCounts(e.Run)
 		case indexOf(e.Run) != nil:
 			err = indexOf(e.Run).load(key, e.Run)
 		default:

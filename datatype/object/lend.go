@@ -13,7 +13,7 @@ import (
 //	refs    = ref ...
 //	ref     = 1 sub | 2 (whole) | 3 (long) | 4 run | 5 sample | 6 (bulk)
 //	lent    = flags u8 | scope u8 | window u8 | forgotten | now | database | ranked | own | key row | pack
-//	          | count | summary ... | count | element ... | count | run ... | count | sample ... | piece ...
+//	          | count | summary ... | count | element ... | count | run and bit counts ... | count | sample ... | piece ...
 //	element = flags u8 | sub | row | score
 //
 // Counts and numbers are uvarints, and bytes have their length before them.
@@ -106,6 +106,9 @@ func AppendLent(dst []byte, k *KeyState, refs []ElementRef) []byte {
 	dst = appendNumbers(dst, uint64(len(k.Runs)))
 	for i := range k.Runs {
 		dst = appendRun(dst, &k.Runs[i])
+		if c := k.Runs[i].BitCounts; c != nil {
+			dst = appendBitCounts(dst, c)
+		}
 	}
 	for _, e := range refs {
 		if e.Sample != nil {
@@ -140,7 +143,11 @@ func DecodeLent(k *KeyState, refs []ElementRef, b []byte) error {
 		return err
 	}
 	for n := d.number(); n > 0 && !d.short; n-- {
-		k.Runs = append(k.Runs, d.run())
+		run := d.run()
+		if run.BitCounts != nil {
+			d.bitCounts(run.BitCounts)
+		}
+		k.Runs = append(k.Runs, run)
 	}
 	for _, e := range refs {
 		if e.Sample != nil {
@@ -222,14 +229,17 @@ func (k *KeyState) writerOf(s Stamp) Stamp {
 }
 
 func appendRun(dst []byte, r *Run) []byte {
-	dst = append(dst, packFlags(r.Last, r.Tally, r.Compared, r.Low != nil, r.High != nil))
+	dst = append(dst, packFlags(r.Last, r.Tally, r.Compared, r.Low != nil, r.High != nil, r.BitCounts != nil))
 	dst = appendNumbers(dst, uint64(r.Most), uint64(r.Skip), uint64(r.Live))
 	return appendSized(appendSized(appendSized(appendSized(dst, r.From), r.To), r.Low), r.High)
 }
 
 func (d *reader) run() (r Run) {
-	var low, high bool
-	unpackFlags(d.byte(), &r.Last, &r.Tally, &r.Compared, &low, &high)
+	var low, high, bitCounts bool
+	unpackFlags(d.byte(), &r.Last, &r.Tally, &r.Compared, &low, &high, &bitCounts)
+	if bitCounts {
+		r.BitCounts = new(BitCounts)
+	}
 	r.Most, r.Skip, r.Live = int(d.number()), int(d.number()), int(d.number())
 	r.From, r.To, r.Low, r.High = d.sized(), d.sized(), d.optional(low), d.optional(high)
 	return r

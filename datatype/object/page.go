@@ -119,16 +119,26 @@ func Gapless(k *KeyState) bool {
 	return n == 0
 }
 
+// AllPages is PagedLen for an operation that reads all pages. It returns false if the view lacks some, and LackingPages then asks for them.
+// REQUIRES: the key is Paged.
+func AllPages(k *KeyState) (g Generation, length int, ok bool) {
+	if !k.AllElements {
+		k.lacksPages = true
+		return Generation{}, 0, false
+	}
+	g, length = PagedLen(k)
+	return g, length, true
+}
+
 // pagedText is Text for a key that shows no plain value.
 func (k *KeyState) pagedText() (Text, bool) {
 	if !Paged(k) {
 		return Text{}, false
 	}
-	if !k.AllElements {
-		k.lacksPages = true
+	g, n, ok := AllPages(k)
+	if !ok {
 		return Text{}, true
 	}
-	g, n := PagedLen(k)
 	b := make([]byte, n)
 	for i, page := range g.Pages(k, 0, (n+PageSize-1)/PageSize) {
 		copy(b[i*PageSize:], page)

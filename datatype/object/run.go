@@ -25,6 +25,8 @@ type Run struct {
 	Match *Match // only the elements with a value are wanted: see KeyState.Search; nil for all
 	Live  int    // in KeyState.Runs: how many do; with Skip, how many of those that are left out the view has
 
+	BitCounts *BitCounts // only descriptions of the pages are wanted: see Generation.BitCounts; nil for the pages
+
 	// Before Low, and from High on, nothing lives as far as the node knows that coordinates the operation: a queue has its tombstones there.
 	// Of these parts only what lives is read and compared. nil is the bound of the run itself.
 	Low, High []byte

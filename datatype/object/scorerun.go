@@ -10,7 +10,7 @@ import (
 func (r *Run) ByScore() bool { return len(r.From) > 0 && r.From[0] == SubZSetScore }
 
 // OfAll reports whether a run depends on members outside its bounds.
-func (r *Run) OfAll() bool { return r.Tally || r.Skip > 0 || r.Match != nil }
+func (r *Run) OfAll() bool { return r.Tally || r.Skip > 0 || r.Match != nil || r.BitCounts != nil }
 
 // ByRank returns the run of all members of a sorted set by rank.
 func ByRank() Run { return Run{From: []byte{SubZSetScore}, To: []byte{SubZSetScore + 1}} }

@@ -78,6 +78,9 @@ func (in *Input) WriteOrder() WriteOrder {
 	return WriteOrder{At: in.Stamp.HLC, Contested: in.Contested, Spanning: in.FollowsSpan}
 }
 
+// Pages reports whether the operation may store a string as pages.
+func (in *Input) Pages() bool { return in.MayPage == nil || in.MayPage() }
+
 // Now returns the operation's time in ms since the Unix epoch.
 func (in *Input) Now() int64 { return in.Stamp.HLC.UnixMilli() }
 

@@ -3,6 +3,7 @@ package command_test
 import (
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/test/testseed"
@@ -99,6 +100,67 @@ func TestBitWritesThatChangeNothing(t *testing.T) {
 func TestBitOperationsOfRedis8(t *testing.T) {
 	for operation, want := range map[string]string{"DIFF": "$2 \x04\x00", "DIFF1": "$2 \x08\x61", "ANDOR": "$2 \x63\x00", "ONE": "$2 \x0c\x61"} {
 		tell(t, "SET x g\nSET y ca\nSET z i\nBITOP "+operation+" k x y z -> :2\nGET k -> "+want)
+	}
+}
+
+// The sources are plain, paged, sparse and missing, and end in different pages.
+func TestBitOperationsOnPages(t *testing.T) {
+	s, r := newStore(t), rand.NewChaCha8([32]byte{})
+	noise := func(n int) string {
+		b := make([]byte, n)
+		_, _ = r.Read(b) // it cannot fail
+		return string(b)
+	}
+	s.do("SET", "plain", noise(21000))
+	s.do("SETRANGE", "dense", "0", noise(30001))
+	s.do("SETRANGE", "sparse", "25000", noise(1500))
+	s.do("SETRANGE", "sparse", "2000", noise(9))
+	for operation, of := range map[string]func(first bool, others int) bool{
+		"AND":   func(first bool, others int) bool { return first && others == 2 },
+		"OR":    func(first bool, others int) bool { return first || others > 0 },
+		"XOR":   func(first bool, others int) bool { return first != (others == 1) },
+		"DIFF":  func(first bool, others int) bool { return first && others == 0 },
+		"DIFF1": func(first bool, others int) bool { return !first && others > 0 },
+		"ANDOR": func(first bool, others int) bool { return first && others > 0 },
+		"ONE":   func(first bool, others int) bool { return first && others == 0 || !first && others == 1 },
+	} {
+		for _, line := range []string{"plain dense sparse", "sparse plain dense", "dense none sparse"} {
+			var sources []string
+			for _, key := range words(line) {
+				sources = append(sources, string(s.do("GET", key).Str))
+			}
+			s.do(words("BITOP " + operation + " k " + line)...)
+			got := string(s.do("GET", "k").Str)
+			if len(got) != 30001 {
+				t.Fatalf("%s of %s has %d bytes", operation, line, len(got))
+			}
+			for at := range 8 * len(got) {
+				if want := of(bitOf(sources[0], at) == 1, bitOf(sources[1], at)+bitOf(sources[2], at)); want != (bitOf(got, at) == 1) {
+					t.Fatalf("%s of %s: bit %d is wrong", operation, line, at)
+				}
+			}
+		}
+	}
+}
+
+func bitOf(s string, at int) int {
+	if at/8 >= len(s) {
+		return 0
+	}
+	return int(s[at/8] >> (7 - at%8) & 1)
+}
+
+func TestCountsAndSearchesKeepFewPages(t *testing.T) {
+	p := newPartition(t, 1000)
+	p.do("SETRANGE k 0 " + strings.Repeat("\xff", 300<<10))
+	p.do("SETBIT k 2000003 0")
+	for line, want := range map[string]int64{
+		"BITCOUNT k": 8*300<<10 - 1, "BITCOUNT k 3 -9000 BIT": 8*300<<10 - 9003, "BITPOS k 0": 2000003, "BITPOS k 0 5000 200000": -1,
+	} {
+		a := p.attempt(p.parser.queue(words(line))[0], showing{})
+		if kept := len(a.view.Keys[0].Elements); a.reply.Int != want || kept > 8 {
+			t.Errorf("%s returns %d, want %d, and keeps %d pages", line, a.reply.Int, want, kept)
+		}
 	}
 }
 

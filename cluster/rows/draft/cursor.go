@@ -40,6 +40,8 @@ func (d *Key) Show(e *object.ElementRef, checked bool) (load *object.Run, ok boo
 		load = c.tally()
 	case e.Run.Match != nil:
 		load = c.search()
+	case e.Run.BitCounts != nil:
+		load = c.countBits()
 	case e.Run.Skip > 0:
 		load = c.seekRank()
 	default:
@@ -141,6 +143,10 @@ func (d *Key) addRun(r *object.Run) {
 			d.tallies = make(map[[2]string]int)
 		}
 		d.tallies[[2]string{string(r.From), string(r.To)}] = r.Live
+		return
+	}
+	if r.BitCounts != nil {
+		d.bitCounts = append(d.bitCounts, *r)
 		return
 	}
 	if r.Match != nil {
@@ -262,6 +268,21 @@ func (c *cursor) tally() *object.Run {
 		n += in.gained()
 	}
 	c.runs = append(c.runs, object.Run{From: r.From, To: r.To, Tally: true, Live: n})
+	return nil
+}
+
+// countBits shows the loaded descriptions of the run's pages, and the pages that replace some of them.
+func (c *cursor) countBits() *object.Run {
+	r := c.run
+	if known, ok := c.knownAt(r.From, false); ok && bytes.Compare(known.Hi, r.To) >= 0 {
+		return c.scan()
+	}
+	loaded := object.FindBitCounts(c.bitCounts, r)
+	if loaded == nil {
+		return new(*r)
+	}
+	c.take(&object.Run{From: r.From, To: r.To}, 0, false)
+	c.runs = append(c.runs, object.Run{From: r.From, To: r.To, BitCounts: loaded.BitCounts})
 	return nil
 }
 

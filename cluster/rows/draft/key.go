@@ -31,7 +31,8 @@ type collection struct {
 	anchors []anchor          // sorted
 	tallies map[[2]string]int // how many stored members are in a range of scores
 
-	searches map[searchName]*object.Match // as they were loaded
+	searches  map[searchName]*object.Match // as they were loaded
+	bitCounts []object.Run                 // likewise
 
 	picksUsed [len(kinds)]int // by type byte: how many of the loaded picks commands have taken
 

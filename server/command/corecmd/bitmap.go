@@ -2,11 +2,9 @@ package corecmd
 
 import (
 	"bytes"
-	"crypto/subtle"
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"strings"
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -148,7 +146,28 @@ func parseBitCount(args [][]byte, db uint8) (command.Op, resp.Value) {
 	})
 }
 
+// splitAtPages returns the whole pages in a range of a paged string, and the bits before and behind them. It returns false for a plain
+// string, and for a few pages, which are cheaper to read.
+func splitAtPages(s *editor, r bitRange) (head bitRange, whole pageSpan, tail bitRange, ok bool) {
+	whole = pageSpan{from: (r.first + pageBits - 1) / pageBits, to: (r.last + 1) / pageBits, bitCounts: true}
+	head, tail = bitRange{r.first, whole.from*pageBits - 1}, bitRange{whole.to * pageBits, r.last}
+	return head, whole, tail, s.paged && whole.to-whole.from > namedPages
+}
+
 func countBits(s *editor, r bitRange) int64 {
+	head, whole, tail, ok := splitAtPages(s, r)
+	if !ok {
+		return countInBytes(s, r)
+	}
+	n := countInBytes(s, head) + countInBytes(s, tail)
+	for page := range s.pages.bitCounts(whole) {
+		n += int64(page.Ones)
+	}
+	return n
+}
+
+// countInBytes is countBits that reads every byte of the range.
+func countInBytes(s *editor, r bitRange) int64 {
 	if r.first > r.last {
 		return 0
 	}
@@ -160,12 +179,7 @@ func countBits(s *editor, r bitRange) int64 {
 		if at+len(b) > r.last/8 {
 			n -= bits.OnesCount8(b[len(b)-1] << (r.last%8 + 1))
 		}
-		for ; len(b) >= 8; b = b[8:] {
-			n += bits.OnesCount64(binary.LittleEndian.Uint64(b))
-		}
-		for _, c := range b {
-			n += bits.OnesCount8(c)
-		}
+		n += object.CountOnes(b)
 	}
 	return int64(n)
 }
@@ -221,21 +235,70 @@ func parseBitPosRange(args [][]byte, length int) (bitRange, resp.Error) {
 	return bitsBetween(start, end, unit, length), ""
 }
 
-// findBit returns the offset of the first 1 or 0 in a range that is not empty, or -1.
+// findBit returns the offset of the first 1 or 0 in a range, or -1. It asks for a few pages first, and for many times more with each
+// further pass.
 func findBit(s *editor, r bitRange, one bool) int {
-	flip := byte(0xff)
-	if one {
-		flip = 0
+	const growth = 16
+	for window := namedPages * pageBits; r.first <= r.last && !s.pages.lacks; window *= growth {
+		part := bitRange{r.first, min(r.first-r.first%pageBits+window-1, r.last)}
+		if at := findInWindow(s, part, one); at >= 0 {
+			return at
+		}
+		r.first = part.last + 1
 	}
-	mask := byte(0xff) >> (r.first % 8)
-	for from, b := range s.search(r.first/8, r.last/8+1) {
-		for i, c := range b {
-			if c = (c ^ flip) & mask; c != 0 {
-				if at := (from+i)*8 + bits.LeadingZeros8(c); at <= r.last {
-					return at
-				}
+	return -1
+}
+
+func findInWindow(s *editor, r bitRange, one bool) int {
+	head, whole, tail, ok := splitAtPages(s, r)
+	if !ok {
+		return findInBytes(s, r, one)
+	}
+	at := findInBytes(s, head, one)
+	if at < 0 {
+		at = findInPages(s, whole, one)
+	}
+	if at < 0 {
+		at = findInBytes(s, tail, one)
+	}
+	return at
+}
+
+// findInPages is findBit for the result of splitAtPages.
+func findInPages(s *editor, whole pageSpan, one bool) int {
+	next := whole.from
+	for page := range s.pages.bitCounts(whole) {
+		index, first := int(page.Index), int(page.FirstZero)
+		if one {
+			first = int(page.FirstOne)
+		} else if index > next {
+			break
+		}
+		if first < pageBits {
+			return index*pageBits + first
+		}
+		next = index + 1
+	}
+	if !one && next < whole.to { // an absent page is zeros
+		return next * pageBits
+	}
+	return -1
+}
+
+// findInBytes is findBit that reads every byte up to the bit.
+func findInBytes(s *editor, r bitRange, one bool) int {
+	if r.first > r.last {
+		return -1
+	}
+	for from, b := range s.pieces(r.first/8, r.last/8+1) {
+		at := 8 * from
+		for ; at < 8*from+8; at++ { // the first byte may begin before the range
+			if at >= r.first && at <= r.last && (b[0]<<(at%8) >= 0x80) == one {
+				return at
 			}
-			mask = 0xff
+		}
+		if at += object.FirstBit(b[1:], one); at < 8*(from+len(b)) && at <= r.last {
+			return at
 		}
 	}
 	return -1
@@ -417,114 +480,4 @@ func (f *bitField) next(old int64) (int64, bool) {
 		return highest, f.overflow == overflowSaturate
 	}
 	return lowest, f.overflow == overflowSaturate
-}
-
-const errBitOpNot resp.Error = "ERR BITOP NOT must be called with a single source key."
-
-// bitOp is BITOP: https://redis.io/commands/bitop. Key 0 is the destination. Shorter sources count as padded with zeros.
-type bitOp struct {
-	command.KeyList
-	command.Tally
-	// combine adds a source to the result, which starts as the first source. nil for NOT.
-	combine func(result, source []byte)
-	// finish, if set, makes the result of one byte of the first source and one byte of the other sources, which alone are combined.
-	finish func(first, others byte) byte
-	once   bool // ONE: a bit that several sources have is cleared
-}
-
-func parseBitOp(args [][]byte, db uint8) (command.Op, resp.Value) {
-	o := new(bitOp)
-	switch {
-	case command.IsWord(args[1], "and"):
-		o.combine = andBytes
-	case command.IsWord(args[1], "or"):
-		o.combine = orBytes
-	case command.IsWord(args[1], "xor"):
-		o.combine = func(result, source []byte) { subtle.XORBytes(result, result, source) }
-	case command.IsWord(args[1], "one"):
-		o.combine, o.once = orBytes, true
-	case command.IsWord(args[1], "diff"):
-		o.combine, o.finish = orBytes, func(first, others byte) byte { return first &^ others }
-	case command.IsWord(args[1], "diff1"):
-		o.combine, o.finish = orBytes, func(first, others byte) byte { return others &^ first }
-	case command.IsWord(args[1], "andor"):
-		o.combine, o.finish = orBytes, func(first, others byte) byte { return first & others }
-	case !command.IsWord(args[1], "not"):
-		return nil, resp.ErrSyntax.Value()
-	case len(args) != 4:
-		return nil, errBitOpNot.Value()
-	}
-	if o.finish != nil && len(args) < 5 {
-		return nil, resp.Error("ERR BITOP " + strings.ToUpper(string(args[1])) + " must be called with at least two source keys.").Value()
-	}
-	o.Fill(args[2:], 1, db)
-	return o, resp.Value{}
-}
-
-// padded appends zeros to b until it has at least n bytes.
-func padded(b []byte, n int) []byte { return append(b, make([]byte, max(n-len(b), 0))...) }
-
-func andBytes(result, source []byte) {
-	for i, c := range source {
-		result[i] &= c
-	}
-	clear(result[len(source):])
-}
-
-func orBytes(result, source []byte) {
-	for i, c := range source {
-		result[i] |= c
-	}
-}
-
-// Eval implements Op.
-func (o *bitOp) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
-	o.BeginLookups()
-	var result, first, repeated []byte
-	for i := 1; i < o.Named(); i++ {
-		k := &v.Keys[o.At(i)]
-		o.AddLookup(k)
-		t, _, err := textOf(k)
-		if err != "" {
-			return err.Value()
-		}
-		source := t.Slice()
-		if !m.Fits(len(source)) {
-			return resp.Value{}
-		}
-		if result = padded(result, len(source)); o.once {
-			repeated = padded(repeated, len(source))
-			for j, c := range source {
-				repeated[j] |= result[j] & c
-			}
-		}
-		switch {
-		case i > 1:
-			o.combine(result, source)
-		case o.finish != nil:
-			first = append(first, source...)
-		default:
-			copy(result, source)
-		}
-	}
-	for i, c := range repeated {
-		result[i] &^= c
-	}
-	if o.finish != nil {
-		for i, c := range padded(first, len(result)) {
-			result[i] = o.finish(c, result[i])
-		}
-	}
-	if o.combine == nil {
-		for i := range result {
-			result[i] ^= 0xff
-		}
-	}
-	switch {
-	case len(result) > 0:
-		m.Set(0, result, 0)
-	case v.Keys[0].Exists():
-		m.Delete(0)
-	}
-	return resp.Int(int64(len(result)))
 }

@@ -54,7 +54,7 @@ func (o *transfer) Reads() object.ReadSet {
 }
 
 // Eval implements Op.
-func (o *transfer) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *transfer) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	from := &v.Keys[0]
 	o.LookUp(from)
 	switch {
@@ -63,7 +63,7 @@ func (o *transfer) Eval(_ *object.Input, v *object.View, m *object.Mutation) res
 	case !from.Exists(), !o.replace && (o.same || v.Keys[1].Exists()):
 		return resp.Int(0)
 	case !o.same:
-		replaceValue(m, 1, &v.Keys[1], from)
+		replaceValue(in, m, 1, &v.Keys[1], from)
 		if !o.copies {
 			m.Delete(0)
 		}
@@ -96,21 +96,49 @@ func renaming(replace bool) command.Parser {
 }
 
 // copyValue makes key to what from shows. REQUIRES: from exists.
-func copyValue(m *object.Mutation, to int, from *object.KeyState) {
-	if from.Type() == object.TypeString {
+func copyValue(in *object.Input, m *object.Mutation, to int, from *object.KeyState) {
+	switch encoded := object.Encoded(from); {
+	case isSparse(from) && in.Pages():
+		copyPages(m, to, from, object.GenerationOf(in.Stamp))
+	case from.Type() == object.TypeString:
 		t, _ := from.Text()
 		m.Set(to, t.Slice(), from.ExpireAt())
 		return
-	}
-	if encoded := object.Encoded(from); encoded == nil {
+	case encoded == nil:
 		copyElements(m, to, from)
-	} else if len(from.Elements) == 0 || m.Budget.Take(encoded.Size().Bytes) {
+	case len(from.Elements) == 0 || m.Budget.Take(encoded.Size().Bytes):
 		m.Fill(to, object.Contents(from))
 	}
 	// The expiry comes last: when it has passed before the mutation is stamped, it takes the elements along.
 	if at := from.ExpireAt(); at != 0 {
 		m.Expire(to, at)
 	}
+}
+
+// isSparse reports whether a key is a paged string that stores less than half of its pages. Writing a page costs over twice as much as
+// writing its bytes in a plain value, so only such a string is copied as pages.
+func isSparse(k *object.KeyState) bool {
+	if !object.Paged(k) {
+		return false
+	}
+	_, length, _ := object.AllPages(k) // 0 until the pages are loaded
+	return 2*k.Alive()*pageSize < length
+}
+
+// copyPages replaces key to with the stored pages of from, as a conversion that begins a generation. Absent pages stay absent.
+// REQUIRES: from is sparse.
+func copyPages(m *object.Mutation, to int, from *object.KeyState, into object.Generation) {
+	g, length := object.PagedLen(from)
+	if !m.Fits(from.Alive() * command.ChangeCost) {
+		return
+	}
+	first := len(m.Changes)
+	m.Changes = slices.Grow(m.Changes, from.Alive()+3) // as in copyElements
+	m.ClearOld(to, 0)
+	for index, page := range g.Pages(from, 0, (length+pageSize-1)/pageSize) {
+		m.SetElement(to, into.Sub(index), page)
+	}
+	m.Fold(first)
 }
 
 // copyElements replaces key to with the elements in the view of from.

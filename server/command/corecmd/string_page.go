@@ -11,6 +11,7 @@ import (
 
 const (
 	pageSize = object.PageSize
+	pageBits = object.PageBitCount
 	// namedPages is up to how many neighbouring pages are read by name. More are read as a run.
 	namedPages = 4
 	// maxPageSpans is how many separate ranges of pages an operation reads before it reads all pages.
@@ -21,7 +22,14 @@ const (
 )
 
 // pageSpan is the pages from one index on, below another.
-type pageSpan struct{ from, to int }
+type pageSpan struct {
+	from, to  int
+	bitCounts bool // descriptions of the pages are enough: see object.BitCounts
+}
+
+func (s pageSpan) serves(other pageSpan) bool {
+	return s.from <= other.from && other.to <= s.to && (other.bitCounts || !s.bitCounts)
+}
 
 // pageReads is what an operation reads of a paged string: the last page, and the pages that its evaluations have needed so far.
 type pageReads struct {
@@ -45,12 +53,14 @@ func newPageReads() *pageReads {
 
 // add adds pages to the read set, and reports whether it lacked them.
 func (r *pageReads) add(s pageSpan) bool {
-	if r.elements[0].Whole() || slices.ContainsFunc(r.spans, func(had pageSpan) bool { return had.from <= s.from && s.to <= had.to }) {
+	if r.elements[0].Whole() || slices.ContainsFunc(r.spans, func(had pageSpan) bool { return had.serves(s) }) {
 		return false
 	}
 	switch r.spans = append(r.spans, s); {
 	case len(r.spans) > maxPageSpans:
 		r.readAll()
+	case s.bitCounts:
+		r.elements = append(r.elements, object.ElementRef{Run: r.generation.BitCountsRun(s.from, s.to)})
 	case s.to-s.from > namedPages:
 		r.elements = append(r.elements, object.ElementRef{Run: &object.Run{From: r.generation.Sub(s.from), To: r.generation.Sub(s.to)}})
 	default:
@@ -102,11 +112,22 @@ func (p *pages) open(k *object.KeyState, r *pageReads) (length int) {
 
 // need asks for the pages of the bytes [from, to), and reports whether the view has all that was needed so far.
 func (p *pages) need(from, to int) bool {
-	s := pageSpan{from / pageSize, min((to+pageSize-1)/pageSize, p.last)}
+	s := pageSpan{from: from / pageSize, to: min((to+pageSize-1)/pageSize, p.last)}
 	if p.reads != nil && from < to && s.from < s.to && p.reads.add(s) {
 		p.lacks = true
 	}
 	return !p.lacks
+}
+
+// bitCounts describes the stored pages of a span. It yields nothing if the view has too little. REQUIRES: no page is changed.
+func (p *pages) bitCounts(s pageSpan) iter.Seq[object.PageBits] {
+	if p.reads.add(s) {
+		p.lacks = true
+	}
+	if p.lacks {
+		return func(func(object.PageBits) bool) {}
+	}
+	return p.generation.BitCounts(p.k, s.from, s.to)
 }
 
 func (p *pages) find(index int) (int, bool) {

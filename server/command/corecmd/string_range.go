@@ -129,22 +129,6 @@ func (s *editor) pieces(from, to int) iter.Seq2[int, []byte] {
 	}
 }
 
-// search is pieces for a reader that may stop early. It asks for a few pages first, and for many times more with each further pass.
-func (s *editor) search(from, to int) iter.Seq2[int, []byte] {
-	const growth = 16
-	return func(yield func(int, []byte) bool) {
-		for at, window := from, namedPages*pageSize; at < to && !s.pages.lacks; window *= growth {
-			end := min(at-at%pageSize+window, to)
-			for offset, piece := range s.pieces(at, end) {
-				if !yield(offset, piece) {
-					return
-				}
-			}
-			at = end
-		}
-	}
-}
-
 // grow pads the string with zeros to at least n bytes. After false the operation must return: see Mutation.Fits.
 func (s *editor) grow(n int) bool {
 	if n <= s.length {
@@ -206,7 +190,7 @@ func (s *editor) prepare(n int) bool {
 
 // cuts reports whether a change that leaves a plain string with n bytes cuts it into pages.
 func (s *editor) cuts(n int) bool {
-	return n > pagedAbove && !s.k.KeepsSiblings && (s.in.MayPage == nil || s.in.MayPage())
+	return n > pagedAbove && !s.k.KeepsSiblings && s.in.Pages()
 }
 
 // parseAppend parses APPEND: https://redis.io/commands/append. The expiry stays. Like Redis it does not hold a new key to the limit: its

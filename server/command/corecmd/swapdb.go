@@ -107,11 +107,11 @@ func smallEnoughToSwap(s *command.Steps, keys []object.KeyRef) bool {
 }
 
 // swapPairs exchanges keys 0 and 1 of the view, 2 and 3, and so on.
-func swapPairs(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func swapPairs(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	for to := range v.Keys {
 		switch from := &v.Keys[to^1]; {
 		case from.Exists():
-			replaceValue(m, to, &v.Keys[to], from)
+			replaceValue(in, m, to, &v.Keys[to], from)
 		case v.Keys[to].Exists():
 			m.Delete(to)
 		}
@@ -120,10 +120,10 @@ func swapPairs(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
 }
 
 // replaceValue makes key to, whose state is old, what from shows.
-func replaceValue(m *object.Mutation, to int, old, from *object.KeyState) {
+func replaceValue(in *object.Input, m *object.Mutation, to int, old, from *object.KeyState) {
 	if old.KeepsSiblings && from.Type() == object.TypeString || hasSeveralSketches(from) {
 		copySiblings(m, to, from)
 	} else {
-		copyValue(m, to, from)
+		copyValue(in, m, to, from)
 	}
 }

@@ -213,8 +213,10 @@ func largeStringCommand(r *rand.Rand) []string {
 	}[r.IntN(17)]
 }
 
-// RONDO_PAGES_ROUNDS sets a longer run.
-func TestLargeStringsAgainstRedis(t *testing.T) {
+func TestLargeStringsAgainstRedis(t *testing.T) { comparePagesWithRedis(t, largeStringCommand) }
+
+// comparePagesWithRedis runs random commands in all ways. RONDO_PAGES_ROUNDS sets a longer run.
+func comparePagesWithRedis(t *testing.T, random func(*rand.Rand) []string) {
 	rounds, err := strconv.Atoi(os.Getenv("RONDO_PAGES_ROUNDS"))
 	if err != nil {
 		rounds = testseed.Size(120, 40)
@@ -238,10 +240,10 @@ func TestLargeStringsAgainstRedis(t *testing.T) {
 				lossy.Store(r.IntN(3) == 0)
 				commands := make([][]string, 1+r.IntN(5))
 				for i := range commands {
-					commands[i] = largeStringCommand(r)
+					commands[i] = random(r)
 				}
-				how := r.IntN(3)
-				run := []servertest.Runner{servertest.Plainly, servertest.InMulti, inScript}[how]
+				how := r.IntN(4)
+				run := []servertest.Runner{servertest.Plainly, servertest.InMulti, inScript, inTwoSlots}[how]
 				want, got := run(redis, commands...), run(clients[r.IntN(len(clients))], commands...)
 				for i := range want {
 					if servertest.Show(want[i]) != servertest.Show(got[i]) {
