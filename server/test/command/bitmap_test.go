@@ -4,8 +4,12 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
+	peerwire "github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -35,15 +39,18 @@ func TestLargeBitmapsAgainstRedis(t *testing.T) { comparePagesWithRedis(t, bitma
 func TestCountsOfBitsSendNoPages(t *testing.T) {
 	onStringCluster(t, 3, func(t *testing.T, s *stringCluster) {
 		s.clients[0].Do("AT", "ALL", "SETRANGE", "k", "0", strings.Repeat("\xff", 3*largeStringLen))
+		var sent atomic.Int64 // with the replies that lend keys
+		s.Lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
+			sent.Add(int64(len(peerwire.AppendFrame(nil, m))))
+			return false
+		}))
 		for way, run := range stringWays() {
 			for _, c := range s.clients {
-				var ones, zero int64
-				got := s.copies(func() {
-					ones = run(c, []string{"BITCOUNT", "k"}).Int
-					zero = run(c, []string{"BITPOS", "k", "0"}).Int
-				})
-				if ones != 24*largeStringLen || zero != ones || got.sent > 0 {
-					t.Errorf("%s: %d ones, a zero at %d, copies %+v", way, ones, zero, got)
+				synctest.Wait()
+				sent.Store(0)
+				ones, zero := run(c, []string{"BITCOUNT", "k"}).Int, run(c, []string{"BITPOS", "k", "0"}).Int
+				if ones != 24*largeStringLen || zero != ones || sent.Load() > largeStringLen {
+					t.Errorf("%s: %d ones, a zero at %d, %d bytes sent", way, ones, zero, sent.Load())
 				}
 			}
 		}
