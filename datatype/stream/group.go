@@ -18,9 +18,10 @@ import (
 //	7 | 'o' | members | consumer name | id  owned row: empty
 //	7 | 't' | members | since | turn | id   timed row: empty
 //
-//	head  = nothing, or for an entry with a timed row: 0x80 0x00 | released u8 | turn. No uvarint begins with these two bytes.
+//	head  = nothing, or for an entry with a timed row: 0x80 0x00 | state u8 | turn. No uvarint begins with these two bytes.
+//	state = 1 for a released entry, 2 for a deleted entry, and else 0
 //	turn  = clock reading u64 | number u32
-//	since = u64: 0 for a released entry, and else the delivery time + 1
+//	since = u64: 0 for a released entry, the greatest number for a deleted entry, and else the delivery time + 1
 //
 // The pending row says who owns an entry. Owned and timed rows are indexes of that, and a split can leave some that are stale.
 //
@@ -151,8 +152,16 @@ type Pending struct {
 	Deliveries int64
 	// Released says that XNACK has taken the entry from its consumer. It then has a turn, no consumer and the time 0.
 	Released bool
-	Turn     Turn
+	// Deleted says that a read with CLAIM has found that the stream lacks the entry. Later reads do not meet its timed row.
+	Deleted bool
+	Turn    Turn
 }
+
+// The states in a pending row.
+const (
+	stateReleased = 1
+	stateDeleted  = 2
+)
 
 // Turn orders the pending entries of one delivery time, and the released entries. The zero Turn stands for none.
 type Turn struct {
@@ -195,9 +204,12 @@ func (p *Pending) CountDelivery() {
 
 // TimedSub returns the sub of a pending entry's timed row. Released entries sort first, and then the other entries by their times.
 func (g *Group) TimedSub(p *Pending) []byte {
-	since := uint64(0)
-	if !p.Released {
-		since = uint64(max(p.Time, 0)) + 1
+	since := uint64(max(p.Time, 0)) + 1
+	switch {
+	case p.Released:
+		since = 0
+	case p.Deleted:
+		since = math.MaxUint64
 	}
 	b := binary.BigEndian.AppendUint64(g.members(SubTimed, 8+turnLen+IDLen), since)
 	return p.ID.Append(p.Turn.append(b))
@@ -208,6 +220,11 @@ func (g *Group) TimedOf(sub []byte) Pending {
 	b := sub[g.membersLen():]
 	since := binary.BigEndian.Uint64(b)
 	return Pending{ID: PendingID(sub), Time: int64(max(since, 1) - 1), Released: since == 0, Turn: turnOf(b[8:])}
+}
+
+// Claimable returns the subs of the timed rows, without those of deleted entries.
+func (g *Group) Claimable() object.Span {
+	return object.Span{Lo: g.members(SubTimed, 0), Hi: binary.BigEndian.AppendUint64(g.members(SubTimed, 8), math.MaxUint64)}
 }
 
 // Released returns the subs of the timed rows of the released entries.
@@ -245,7 +262,7 @@ func PendingID(sub []byte) ID { return IDOf(sub[len(sub)-IDLen:]) }
 func PendingOf(sub, value []byte) Pending {
 	p, d := Pending{ID: PendingID(sub)}, decoder{b: value}
 	if head, found := bytes.CutPrefix(value, []byte(turnMark)); found && len(head) > turnLen {
-		p.Released = head[0] != 0
+		p.Released, p.Deleted = head[0] == stateReleased, head[0] == stateDeleted
 		p.Turn = turnOf(head[1:])
 		d.b = head[1+turnLen:]
 	}
@@ -259,11 +276,14 @@ func PendingOf(sub, value []byte) Pending {
 func (p *Pending) Value() []byte {
 	b := make([]byte, 0, len(turnMark)+1+turnLen+10+len(p.Consumer))
 	if p.HasTurn() {
-		released := byte(0)
-		if p.Released {
-			released = 1
+		state := byte(0)
+		switch {
+		case p.Released:
+			state = stateReleased
+		case p.Deleted:
+			state = stateDeleted
 		}
-		b = p.Turn.append(append(append(b, turnMark...), released))
+		b = p.Turn.append(append(append(b, turnMark...), state))
 	}
 	b = binary.AppendUvarint(b, uint64(p.Time))
 	return append(binary.AppendUvarint(b, uint64(p.Deliveries)), p.Consumer...)

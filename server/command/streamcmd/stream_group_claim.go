@@ -34,7 +34,7 @@ func newClaim(args [][]byte, command string) (claim, resp.Error) {
 // take gives a pending entry to the consumer, and returns the reply for it.
 func (c *claim) take(g *group, p stream.Pending, e *stream.Entry) resp.Value {
 	now := g.In.Now()
-	p.Released = false
+	p.Released, p.Deleted = false, false
 	if p.Consumer, p.Time = c.consumer, c.time; c.idle {
 		p.Time = now - c.time
 	}

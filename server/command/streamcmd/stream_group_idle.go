@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/datatype/stream"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/command"
 )
 
 // XREADGROUP CLAIM finds the entries that have been idle for longest by the group's timed rows. See docs/design/streams.md#idle-entries.
@@ -13,7 +14,7 @@ import (
 const errUpgrading resp.Error = "ERR XNACK and XREADGROUP CLAIM are refused until the upgrade from 0.8 is finished; upgrade all nodes"
 
 const (
-	// timedAtOnce is how many pending entries one read checks for a missing timed row.
+	// timedAtOnce is how many pending entries one read checks for a missing timed row, or marks as deleted.
 	timedAtOnce = 1000
 	// firstTimedRows is how many timed rows a read loads at first. Usually no entry is idle, and the first row shows that.
 	firstTimedRows = 4
@@ -61,35 +62,58 @@ func (g *group) addTimedRows() {
 	}
 }
 
-// idlest returns up to most pending entries that have been idle for minIdle ms, the idlest first; all for a most of 0. As in Redis, it
-// passes over the ids of deleted entries. It removes the stale timed rows that it meets.
-func (g *group) idlest(s *stream.Stream, minIdle int64, most int) (found []stream.Pending) {
-	span := g.Members(stream.SubTimed)
-	for batch := firstTimedRows; ; batch = min(4*batch, maxBatch) {
+// idleRows is what a read has found among the first timed rows.
+type idleRows struct {
+	idle    []stream.Pending // the idlest first
+	deleted []stream.Pending // whose entries the stream lacks
+	stale   [][]byte         // subs of timed rows that no pending entry names
+}
+
+// idlest returns up to most pending entries that have been idle for minIdle ms, the idlest first; all for a most of 0. As in Redis, the ids
+// of deleted entries stay pending. It moves their timed rows out of the way, and removes stale timed rows.
+//
+// Each scan begins at the first row. The name of a later row may have this write's stamp, and so differ in the next evaluation.
+func (g *group) idlest(s *stream.Stream, minIdle int64, most int) []stream.Pending {
+	span := g.Claimable()
+	var found idleRows
+	for batch, done := firstTimedRows, false; !done && !g.Lacking(); batch = min(4*batch, maxBatch) {
 		rows := g.Scan(object.Run{From: span.Lo, To: span.Hi, Most: batch})
-		for _, row := range rows {
-			timed := g.TimedOf(row.Name)
-			if max(g.In.Now()-timed.Time, 0) < minIdle {
-				return found
-			}
-			p, _ := g.pending(timed.ID)
-			_, exists := entryOf(g.KeyRows, s, timed.ID)
-			switch {
-			case g.Lacking(): // the loop goes on, so that one load has the entries of all these rows
-			case !bytes.Equal(g.TimedSub(&p), row.Name):
-				if !g.mayBeEarly(row.Name) {
-					g.Drop(row.Name)
-				}
-			case exists:
-				found = append(found, p)
-			}
-			if most > 0 && len(found) == most {
-				return found
-			}
-		}
-		if len(rows) < batch || g.Lacking() {
-			return found
-		}
-		span.Lo = append(bytes.Clone(rows[len(rows)-1].Name), 0)
+		found, done = g.sift(s, rows, minIdle, most)
+		done = done || len(rows) < batch
 	}
+	for _, sub := range found.stale {
+		g.Drop(sub)
+	}
+	for _, p := range found.deleted {
+		p.Deleted = true
+		g.putPending(p)
+	}
+	return found.idle
+}
+
+// sift sorts timed rows by their pending entries. done says that no further row is needed.
+func (g *group) sift(s *stream.Stream, rows []command.Element, minIdle int64, most int) (found idleRows, done bool) {
+	for _, row := range rows {
+		timed := g.TimedOf(row.Name)
+		if max(g.In.Now()-timed.Time, 0) < minIdle {
+			return found, true
+		}
+		p, _ := g.pending(timed.ID)
+		_, exists := entryOf(g.KeyRows, s, timed.ID)
+		switch {
+		case g.Lacking(): // the loop goes on, so that one load has the entries of all these rows
+		case !bytes.Equal(g.TimedSub(&p), row.Name):
+			if !g.mayBeEarly(row.Name) {
+				found.stale = append(found.stale, row.Name)
+			}
+		case exists:
+			found.idle = append(found.idle, p)
+		case !p.Released: // the count of released entries needs its row
+			found.deleted = append(found.deleted, p)
+		}
+		if most > 0 && len(found.idle) == most || len(found.deleted) == timedAtOnce {
+			return found, true
+		}
+	}
+	return found, false
 }

@@ -81,6 +81,7 @@ func (o *readGroup) deliver(g *group) []resp.Value {
 	if o.Claims {
 		replies = o.claimIdle(g, s, most)
 	}
+	claimed := len(replies) > 0
 	g.Get(g.ConsumerSub(o.Consumer)) // visit needs it, so it is loaded with the entries
 	if most == 0 || len(replies) < most {
 		replies = append(replies, o.deliverNew(g, s, max(most-len(replies), 0))...)
@@ -89,7 +90,7 @@ func (o *readGroup) deliver(g *group) []resp.Value {
 		return nil
 	}
 	g.save()
-	g.visit(o.Consumer, len(replies) > 0)
+	g.visit(o.Consumer, claimed || len(replies) > 0 && !o.NoAck)
 	return replies
 }
 
@@ -153,7 +154,7 @@ func (o *readGroup) history(g *group, from stream.ID) []resp.Value {
 			continue
 		}
 		replies[i] = showEntry(g.KeyRows, &e)
-		p.Time = g.In.Now()
+		p.Time, p.Deleted = g.In.Now(), false
 		p.CountDelivery()
 		g.putPending(p)
 	}

@@ -113,6 +113,50 @@ func TestClaimInALargeGroup(t *testing.T) {
 	})
 }
 
+// The first read of a packed stream indexes its entries and claims them, at any level.
+func TestFirstClaimOfASmallStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servertest.NewSettledCluster(t, 3, 3).Dial(0)
+		for _, level := range []string{"ONE", "QUORUM"} {
+			for id := range 5 {
+				atAll(c, fmt.Sprintf("XADD %s %d f v", level, id+1))
+			}
+			atAll(c, "XGROUP CREATE "+level+" g 0")
+			atAll(c, "XREADGROUP GROUP g x STREAMS "+level+" >")
+			got := c.Do(strings.Fields("AT " + level + " XREADGROUP GROUP g y CLAIM 0 STREAMS " + level + " >")...)
+			if ids := deliveredIDs(got); len(ids) != 5 {
+				t.Errorf("%s: claimed %v", level, ids)
+			}
+		}
+	})
+}
+
+// The ids of trimmed entries stay pending, and only the first reads with CLAIM pay for them.
+func TestClaimBehindTrimmedEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const n = 2200
+		w := servertest.NewSettledCluster(t, 2, 2)
+		c, key := w.Dial(0), keyed("S", strconv.Itoa(n))[0]
+		fillGroup(c, n)
+		atAll(c, "XGROUP SETID "+key+" g $")
+		pending := atAll(c, "XPENDING "+key+" g").Elems[0].Int
+		atAll(c, fmt.Sprintf("XTRIM %s MINID %d", key, pending))
+		var ids []string
+		var rows int64
+		for range 8 {
+			before := w.RowsRead.Load()
+			ids = deliveredIDs(atAll(c, "XREADGROUP GROUP g y COUNT 1 CLAIM 0 STREAMS "+key+" >"))
+			rows = w.RowsRead.Load() - before
+		}
+		if want := fmt.Sprint(pending, "-0"); !slices.Equal(ids, []string{want}) || rows >= n/4 {
+			t.Errorf("claimed %v with %d rows read, want %s", ids, rows, want)
+		}
+		if left := atAll(c, "XPENDING "+key+" g").Elems[0].Int; left != pending {
+			t.Errorf("%d of %d ids are pending", left, pending)
+		}
+	})
+}
+
 // Consumers that claim at the same time share the released entries: none is claimed twice, and none is left.
 func TestClaimersShareEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
