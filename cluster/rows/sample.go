@@ -115,7 +115,10 @@ func (key Key) loadAlive(s *Scratch, w *elementcache.Window, subs [][]byte) ([][
 		case !stored || !k.Shows(&e):
 			w.Remove(sub)
 			dead = append(dead, sub)
-		case !holdsElement(k.Elements[:had], sub):
+		case holdsElement(k.Elements[:had], sub):
+		case !key.budget.take(sub, &e):
+			return nil, key.budget.Err()
+		default:
 			addStored(k, sub, &e)
 		}
 	}
