@@ -181,6 +181,7 @@ func testProgramLocksPartitionsAsItFindsThem(t *testing.T) {
 	b := start(t, newHeldStore(), 0)
 	defer b.node.Close()
 	b.set(0, "b", "5", 0)
+	synctest.Wait() // a partition that background work has locked costs another evaluation
 	o := newFindingOp("cccc", "zzzzzzzzz", "b", "c", "dd")
 	b.runFinding(o)
 	if o.runs != 1 || fmt.Sprint(o.saw) != "[0 0 5 0 0]" {

@@ -214,7 +214,7 @@ func TestScriptsLoadSeveralTimesTheirLimit(t *testing.T) {
 		c.Want(":1", "COPY", "set", "set"+string(rune('0'+i)))
 		c.Want("OK", "SET", "text"+string(rune('0'+i)), strings.Repeat("x", 1000001))
 	}
-	c.WantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('sintercard', 1, 'set'..i) end", "0")
+	c.WantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('sintercard', 2, 'set'..i, 'set') end", "0")
 	c.WantPrefix("-"+tookMore, "EVAL", "for i = 0, 9 do redis.call('getbit', 'text'..i, 0) end", "0")
 	c.Want(":10", "EVAL", "local n = 0 for i = 0, 9 do n = n + redis.call('del', 'set'..i) end return n", "0")
 }
