@@ -58,10 +58,8 @@ func (key Key) countExpired() error {
 		known = key.newRanks(key.rowKey(nil), object.SubHashField)
 	}
 	known.expiries = expiries
-	if current := k.DropLapsed(expiries); current {
-		return nil
-	}
-	return key.Recount() // more is due than a table holds, until the sweep has caught up
+	k.DropLapsed(expiries) // a new table reaches the present
+	return nil
 }
 
 // readExpiries walks over the stored fields of a stale key.
@@ -79,8 +77,18 @@ func (key Key) readExpiries() (*object.Timetable, error) {
 	return t, err
 }
 
-// updateExpiries keeps the timetable of a hash in step with a write.
-func (key Key) updateExpiries() {
+// expiryIndex keeps the timetable of a hash in step with its writes. It serves no run.
+type expiryIndex struct{}
+
+func (expiryIndex) serves(*object.Run) bool { return false }
+
+func (expiryIndex) load(Key, *object.Run) error { return nil }
+
+func (expiryIndex) kinds() (elements, own byte) { return object.SubHashField, 0 }
+
+func (expiryIndex) rebuild(Key) error { return nil }
+
+func (expiryIndex) update(key Key) {
 	if known := key.knownRanks(object.SubHashField); known != nil {
 		known.expiries.Follow(key.state)
 		known.digest, _ = key.state.RankedDigest(object.SubHashField)

@@ -68,7 +68,7 @@ func TestCountsFollowExpiringFields(t *testing.T) {
 }
 
 func TestCountsBeyondTheTimetable(t *testing.T) {
-	const fields = 2 * object.MaxLapses
+	const fields = 3 * object.MaxLapses
 	h := newTestHost(t, false, Options{})
 	names, at := make([]int, fields), h.clock.UnixMilli()+10
 	for i := range names {
@@ -78,9 +78,11 @@ func TestCountsBeyondTheTimetable(t *testing.T) {
 		at++
 		m.SetElementUntil(0, sub, sub, at)
 	})
-	for range 9 {
-		h.clock = h.clock.Add(fields / 8)
-		h.countFields()
+	for range 2 {
+		h.clock = h.clock.Add(object.MaxLapses + 100)
+		if first, second := h.countFields(), h.countFields(); first == 0 || first > fields+1 || second > 0 {
+			t.Errorf("two counts have read %d and %d rows", first, second)
+		}
 		h.changeFields([]int{fields}, func(m *object.Mutation, sub []byte) { m.SetElement(0, sub, sub) })
 	}
 }

@@ -19,7 +19,9 @@ type index interface {
 }
 
 // indexes returns the indexes of all data types.
-func indexes() [4]index { return [...]index{zsetIndex{}, listIndex{}, streamIndex{}, groupIndex{}} }
+func indexes() [5]index {
+	return [...]index{zsetIndex{}, listIndex{}, streamIndex{}, groupIndex{}, expiryIndex{}}
+}
 
 // upkeepOf returns the upkeep of a data type; nil for a type that needs none.
 func upkeepOf(t object.Type) upkeep {

@@ -105,7 +105,6 @@ func (key Key) updateIndexes() {
 	for _, x := range indexes() {
 		x.update(key)
 	}
-	key.updateExpiries()
 }
 
 // putRows is Put once the summaries, the pack and the indexes are up to date.

@@ -9,7 +9,8 @@ import (
 )
 
 // ranks is what a node remembers of one index by score, so that it needs not walk over it: where the first living member is, and, once a
-// rank in the middle was asked for, how many live in each block of the index. So it does of a list (list.go), and of the expiries of a hash (hash.go). It is memory only and can be dropped at any time.
+// rank in the middle was asked for, how many live in each block of the index. A list (list.go), a stream (stream_count.go)
+// and a hash with expiring fields (hash.go) have the same kind of record. It is memory only and can be dropped at any time.
 //
 // Invariant: it speaks of the index whose members have this digest and that is seen under this clear. So what it does not hear of, such as a
 // batch that the store refused, makes it void and never wrong.
@@ -45,6 +46,8 @@ const (
 	blocksWanted = 2048
 	// Up to maxCountedRanks smaller indexes may share the memory of maxRanks large ones.
 	maxCountedRanks, keptBlocks = 32, maxRanks * blocksWanted
+	// lapsesPerBlock is how many milliseconds of a timetable take the memory of a block.
+	lapsesPerBlock = 4
 )
 
 // ranksOf returns what is known of the index of a key as it is stored, and notes that it was of use; nil when nothing is, or it does not hold
@@ -91,16 +94,16 @@ func (key Key) newRanks(row []byte, kind byte) *ranks {
 	return r
 }
 
-// makeRoomForRanks evicts the least recently used ranks of a kind if that kind is at its limit. Blocks have cost a walk over their key, so
-// ranks with several blocks stay beyond the limit, while all blocks of the kind are within keptBlocks.
+// makeRoomForRanks evicts the least recently used ranks of a kind if that kind is at its limit. Blocks and timetables have cost a walk over their key, so
+// they stay beyond the limit, while all blocks of the kind are within keptBlocks.
 func (c *caches) makeRoomForRanks(kind byte) {
 	room, blocks := maxRanksOf(kind), 0
 	for i, r := range slices.Backward(c.ranks) {
 		if r.kind != kind {
 			continue
 		}
-		room, blocks = room-1, blocks+max(len(r.blocks), keptBlocks/maxCountedRanks)
-		if room <= 0 && (len(r.blocks) <= 1 || blocks > keptBlocks) {
+		room, blocks = room-1, blocks+max(len(r.blocks)+r.expiries.Len()/lapsesPerBlock, keptBlocks/maxCountedRanks)
+		if walked := len(r.blocks) > 1 || r.expiries != nil; room <= 0 && (!walked || blocks > keptBlocks) {
 			c.ranks = slices.Delete(c.ranks, i, i+1)
 		}
 	}

@@ -55,15 +55,25 @@ const MaxLapses = 16 << 10
 // Timetable has the earliest expiries of the stored fields of a hash.
 type Timetable struct {
 	era EraID
-	// Invariant: due has the lapses of all fields that expire in [from, until), in ascending order. Some may have no fields left.
-	from, until int64
-	due         []Lapse
+	// Invariant: overdue is the sum for all fields that expire in [from, made), and has the latest of their times. due has the lapses
+	// in [made, until), in ascending order. Some may have no fields left.
+	from, made, until int64
+	overdue           Lapse
+	due               []Lapse
 }
 
 // NewTimetable returns an empty table for the fields that the summary of a stale key counts.
 func (k *KeyState) NewTimetable() *Timetable {
 	s, _ := k.Counted(SubHashField)
-	return &Timetable{era: k.now.EraID(), from: s.Expires, until: math.MaxInt64}
+	return &Timetable{era: k.now.EraID(), from: s.Expires, made: k.now.UnixMilli(), until: math.MaxInt64}
+}
+
+// Len returns how many milliseconds the table lists. t may be nil.
+func (t *Timetable) Len() int {
+	if t == nil {
+		return 0
+	}
+	return len(t.due)
 }
 
 // Follow takes over the changes of a view that is being stored.
@@ -81,6 +91,9 @@ func (t *Timetable) Add(ls []Lapse) {
 	for _, l := range ls {
 		switch i, found := findLapse(t.due, l.at); {
 		case l.at < t.from || l.at >= t.until:
+		case l.at < t.made:
+			t.overdue.add(l)
+			t.overdue.at = max(t.overdue.at, l.at)
 		case found:
 			t.due[i].add(l)
 		case len(added) > 0 && added[len(added)-1].at == l.at:
@@ -120,11 +133,12 @@ func (t *Timetable) trim() {
 // was loaded from. The result is false if t does not reach that time.
 func (k *KeyState) DropLapsed(t *Timetable) bool {
 	s, _ := k.Counted(SubHashField)
-	if t.era != k.now.EraID() || s.Expires < t.from || t.until <= k.now.UnixMilli() {
+	if t.era != k.now.EraID() || s.Expires != t.from && s.Expires < t.made || t.until <= k.now.UnixMilli() {
 		return false
 	}
 	if len(k.lapses) > 0 {
-		t = &Timetable{era: t.era, from: t.from, until: t.until, due: slices.Clone(t.due)}
+		t = new(*t)
+		t.due = slices.Clone(t.due)
 		if t.Add(k.lapses); t.until <= k.now.UnixMilli() {
 			return false
 		}
@@ -136,6 +150,9 @@ func (k *KeyState) DropLapsed(t *Timetable) bool {
 }
 
 func (s *Summary) dropLapsed(t *Timetable, now HLC) {
+	if s.Expires < t.made && t.overdue.fields > 0 {
+		s.drop(t.overdue, now)
+	}
 	first, _ := findLapse(t.due, s.Expires)
 	s.Expires = 0
 	if t.until != math.MaxInt64 {
@@ -145,12 +162,16 @@ func (s *Summary) dropLapsed(t *Timetable, now HLC) {
 		switch {
 		case l.fields == 0:
 		case expiryPassed(l.at, now):
-			s.Count -= uint64(l.count)
-			s.Bytes -= l.bytes
-			s.raiseLatest(Stamp{}, l.at, now)
+			s.drop(l, now)
 		default:
 			s.Expires = l.at
 			return
 		}
 	}
+}
+
+func (s *Summary) drop(l Lapse, now HLC) {
+	s.Count -= uint64(l.count)
+	s.Bytes -= l.bytes
+	s.raiseLatest(Stamp{}, l.at, now)
 }

@@ -59,7 +59,7 @@ type kindFacts struct {
 	byName bool // see FoundByName
 	union  bool // the value is a set of bits that merges by union: see union.go
 	rank   ranking
-	// slot is the index in KeyState.rankChange of a kind that has ranks. Two kinds of one type need different slots.
+	// slot is the index in KeyState.rankChange of the kind. Two kinds of one type need different slots if they have ranks.
 	slot uint8
 	// packScale multiplies the limit of a Pack, for a kind whose keys are usually written and read whole. 0 counts as 1.
 	packScale uint8

@@ -40,7 +40,7 @@
   commands: {hash with an expired field: [any]}
   only: [restarted, rows read or bytes read]
   when: The first call after a field has expired
-  reason: The node reads all fields, and caches their expiries. It repeats that after 12,000 or more expiries.
+  reason: The node reads all fields, and keeps their expiries for 4 to 32 hashes in each partition. It reads them again after 12,000 or more expiries.
 
 - title: Scripts
   commands: {hash: [EVAL]}
@@ -73,7 +73,7 @@
 
 - commands: {string: [GETRANGE, GETBIT, BITFIELD_RO]}
   when: On a string that `SET` has stored
-  reason: The command reads the whole string, unless the node has [cached it](#large-strings-and-bitmaps).
+  reason: The command reads the whole string, unless the node has [cached it](design/commands.md#pages).
 
 - commands: {HyperLogLog: [PFADD K a, PFMERGE]}
   only: [bytes written or bytes sent]
