@@ -27,14 +27,16 @@ func (k *KeyState) AppendLapse(ls []Lapse, sub []byte, e *ElementRow) []Lapse {
 		return ls
 	}
 	at, era := e.Key.Expiry.At, k.now.EraID()
-	before, after := era.At(min(at, k.now.UnixMilli())), era.At(at+1)
-	if e.ExpireAt(k.Clear, before) == 0 || !e.Alive(k.Clear, before) {
+	before := e.Key.look(k.Clear, era.At(min(at, k.now.UnixMilli())))
+	if before.ExpireAt() == 0 || !before.Row.aliveAt(before.Clear) {
 		return ls
 	}
-	s := Summary{Kind: SubHashField, Floor: k.Clear}
-	l := Lapse{at: at, bytes: s.Weight(sub, e, before) - s.Weight(sub, e, after), fields: 1}
-	if !e.Alive(k.Clear, after) {
-		l.count = 1
+	text, _ := before.plainText()
+	l := Lapse{at: at, bytes: int64(len(sub) + text.Len()), fields: 1, count: 1}
+	if after := era.At(at + 1); e.Key.Expiry.Clear().Before(e.Stamp) && e.Alive(k.Clear, after) {
+		s := Summary{Kind: SubHashField, Floor: k.Clear}
+		l.bytes -= s.Weight(sub, e, after)
+		l.count = 0
 	}
 	return append(ls, l)
 }
