@@ -74,7 +74,8 @@ func (k *Keyspace) readPage(x extent, g guard) (*page, error) {
 	if len(unsure) > 0 {
 		return nil, errNotNow
 	}
-	p, s := new(page), k.newScan(x.db, x.count, nil)
+	p := &page{keys: make([]Listed, 0, withSpare(min(x.count, int(max(k.o.Counts.Keys(x.db), 0)))))}
+	s := k.newScan(x.db, x.count, nil)
 	s.expired, s.gaps = true, x.gaps
 	s.emit = func(rk object.RowKey, state *object.KeyState, t object.Type) {
 		at := cursorAt(uint64(rk.Slot)) | rk.KeyHash
@@ -93,6 +94,12 @@ func (k *Keyspace) readPage(x extent, g guard) (*page, error) {
 	p.dead = x.count*scanEffort - s.effort - (x.count - s.left)
 	return p, nil
 }
+
+// withSpare returns the room for a page of about n keys. A page ends only between two cursors, so it can have a few more keys.
+func withSpare(n int) int { return n + n/16 }
+
+// leastListedLen is how many bytes a key takes at least in an answer to ask.Page.
+const leastListedLen = 8 + 8 + 1 + 1
 
 // versionOf hashes the latest change of a key and its elements. Two replicas that have each missed a removal differ in it.
 func (k *Keyspace) versionOf(state *object.KeyState) uint64 {
@@ -150,6 +157,7 @@ func decodePage(answer []byte, x extent) (*page, error) {
 	}
 	p := readPageEnd(&r, x)
 	p.dead = int(r.Uvarint(math.MaxInt32))
+	p.keys = make([]Listed, 0, withSpare(min(x.count, r.Len()/leastListedLen)))
 	for r.Len() > 0 {
 		p.keys = append(p.keys, Listed{at: r.Uint64(), version: r.Uint64(), Type: object.Type(r.Uint8()), Name: r.Bytes()})
 	}
