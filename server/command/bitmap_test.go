@@ -127,10 +127,10 @@ func TestBitOperationsOnPages(t *testing.T) {
 		for _, line := range []string{"plain dense sparse", "sparse plain dense", "dense none sparse"} {
 			var sources []string
 			for _, key := range words(line) {
-				sources = append(sources, string(s.do("GET", key).Str))
+				sources = append(sources, s.do("GET", key).Str)
 			}
 			s.do(words("BITOP " + operation + " k " + line)...)
-			got := string(s.do("GET", "k").Str)
+			got := s.do("GET", "k").Str
 			if len(got) != 30001 {
 				t.Fatalf("%s of %s has %d bytes", operation, line, len(got))
 			}
