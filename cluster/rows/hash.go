@@ -58,8 +58,10 @@ func (key Key) countExpired() error {
 		known = key.newRanks(key.rowKey(nil), object.SubHashField)
 	}
 	known.expiries = expiries
-	k.DropLapsed(expiries) // a new table reaches the present
-	return nil
+	if current := k.DropLapsed(expiries); current {
+		return nil
+	}
+	return key.Recount()
 }
 
 // readExpiries walks over the stored fields of a stale key.

@@ -67,6 +67,19 @@ func TestCountsFollowExpiringFields(t *testing.T) {
 	}
 }
 
+// No command gives a member of a set an expiry, but a row from a peer may have one.
+func TestCountsOfOtherKindsExpireToo(t *testing.T) {
+	h, sub := newTestHost(t, false, Options{}), object.Member([]byte("m"))
+	var m object.Mutation
+	m.SetElementUntil(0, sub, nil, h.clock.UnixMilli()+1)
+	w := Write{Scratch: new(Scratch)}
+	h.commit(w, h.load(w.Scratch, object.ElementRef{Sub: sub}), &m)
+	h.clock = h.clock.Add(5)
+	if n := h.load(new(Scratch), object.ElementRef{Count: true}).Count(object.SubSetMember); n != 0 {
+		t.Errorf("%d members are counted", n)
+	}
+}
+
 func TestCountsBeyondTheTimetable(t *testing.T) {
 	const fields = 3 * object.MaxLapses
 	h := newTestHost(t, false, Options{})

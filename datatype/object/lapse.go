@@ -67,7 +67,8 @@ type Timetable struct {
 // NewTimetable returns an empty table for the fields that the summary of a stale key counts.
 func (k *KeyState) NewTimetable() *Timetable {
 	s, _ := k.Counted(SubHashField)
-	return &Timetable{era: k.now.EraID(), from: s.Expires, made: k.now.UnixMilli(), until: math.MaxInt64}
+	now := k.now.UnixMilli()
+	return &Timetable{era: k.now.EraID(), from: min(s.Expires, now), made: now, until: math.MaxInt64}
 }
 
 // Len returns how many milliseconds the table lists. t may be nil.
@@ -132,10 +133,10 @@ func (t *Timetable) trim() {
 }
 
 // DropLapsed takes the fields that have expired by the time of Look out of the summary of a stale key. t must describe the rows that the view
-// was loaded from. The result is false if t does not reach that time.
+// was loaded from. The result is false if the key stays stale: t does not reach that time, or elements of another kind have expired.
 func (k *KeyState) DropLapsed(t *Timetable) bool {
 	s, _ := k.Counted(SubHashField)
-	if t.era != k.now.EraID() || s.Expires != t.from && s.Expires < t.made || t.until <= k.now.UnixMilli() {
+	if !expiryPassed(s.Expires, k.now) || t.era != k.now.EraID() || s.Expires != t.from && s.Expires < t.made || t.until <= k.now.UnixMilli() {
 		return false
 	}
 	if len(k.lapses) > 0 {
@@ -148,7 +149,7 @@ func (k *KeyState) DropLapsed(t *Timetable) bool {
 	s.dropLapsed(t, k.now)
 	k.Row.Summaries = slices.Clone(k.Row.Summaries)
 	k.Row.Summaries[slices.IndexFunc(k.Row.Summaries, func(s Summary) bool { return s.Kind == SubHashField })] = s
-	return true
+	return !k.Stale()
 }
 
 func (s *Summary) dropLapsed(t *Timetable, now HLC) {
