@@ -63,11 +63,10 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	for i := range x.View.Keys {
 		x.View.Keys[i].Look(stamp.HLC)
 	}
-	x.Mutation.Reset()
+	x.Discard()
 	x.Budget.Evaluating()
 	x.In.Stamp, x.In.Rand, x.Mutation.Budget, x.Mutation.MayFill = stamp, random, &x.Budget, x.MayFill
 	op.Eval(&x.In, &x.View, &x.Mutation)
-	x.written, x.Record = nil, nil
 	if x.lacking = object.LackingPages(nil, x.View.Keys); x.lacking != nil || x.Void {
 		x.Void = false
 		x.Mutation.ReadMore()
@@ -91,6 +90,12 @@ func (x *Execution) Step(op Op, stamp object.Stamp, random uint64) bool {
 	object.PrepareChanges(x.Mutation.Changes, func(key int) *object.KeyState { return &x.View.Keys[key] })
 	x.apply(stamp)
 	return len(x.Mutation.Changes) > 0
+}
+
+// Discard drops the changes of the latest step, and their record for the change feed.
+func (x *Execution) Discard() {
+	x.Mutation.Reset()
+	x.written, x.Record = nil, nil
 }
 
 // Release lets go of the rows, so that an idle execution keeps no values alive.

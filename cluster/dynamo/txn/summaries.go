@@ -68,7 +68,7 @@ var errNotCompared = errors.New("dynamo: the key was not compared")
 func (tx *Transactions) evaluate(op *inflight.Op) (object.Stamp, error) {
 	r, keys := op.Req, len(op.Reads.Keys)
 	if r.Holder != 0 { // an earlier try has run
-		r.Exec.Mutation.Reset()
+		r.Exec.Discard()
 		return object.Stamp{}, nil
 	}
 	if !op.Gather.Summaries {
