@@ -131,6 +131,10 @@ func TestGarbageYieldsToTheLimit(t *testing.T) {
 			t.Errorf("the runtime needs %d of 58 MiB: its limit is %d MiB, want %d", need, got/mib, want)
 		}
 	}
+	large := runtimeLimit{whole: 1024 * mib}
+	if got := large.floor(40*mib, 70*mib); got != 56*mib {
+		t.Errorf("on a large node the limit is %d MiB, want 56", got/mib)
+	}
 }
 
 func TestGCPercent(t *testing.T) {

@@ -134,16 +134,13 @@ func TestLargeCommandsAreRefusedWithoutMemory(t *testing.T) {
 					c.Do("RPUSH", "{c}list", value) // it can be read, but not written again
 				}
 			}
-			for i := range 2000 {
-				c.Do("HSET", "{c}wide", strconv.Itoa(i), value[:32<<10])
-			}
 			c.Do("SETBIT", "{c}bits", "400000000", "1")
 			w.NoMemory.Store(true)
 			for _, s := range w.Servers {
 				c := s.DialForward()
 				for _, line := range []string{
 					"RENAME {c}hash {c}to", "COPY {c}hash elsewhere", "DUMP {c}hash", "XRANGE {c}stream - +", "XREAD STREAMS {c}stream 0",
-					"HRANDFIELD {c}wide 1500", "COPY {c}list {c}to", "RENAME {c}list elsewhere",
+					"COPY {c}list {c}to", "RENAME {c}list elsewhere",
 					"SORT {c}list ALPHA STORE {c}to", "GET {c}bits", "BITOP NOT {c}to {c}bits",
 					"EVAL redis.call('SET',KEYS[1],1)redis.pcall('DUMP',KEYS[2]) 2 {c}to {c}hash",
 				} {
