@@ -135,37 +135,46 @@ func ofMember(t *topology.Topology, id []byte, reply resp.Value) resp.Value {
 	return reply
 }
 
-func clusterCountKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	slot, ok := resp.ParseInt(args[2])
-	if !ok {
-		return resp.ErrNotInteger.Value()
-	}
-	if slot < 0 || slot >= object.SlotCount {
-		return resp.ErrSlotOnly.Value()
-	}
-	n, err := s.keyReader(keyspace.ClientMap{}).SlotSize(object.Slot(slot))
-	if err != nil {
-		return s.nodeError(err)
-	}
-	return resp.Int(n)
+// slotQuery is the arguments of CLUSTER COUNTKEYSINSLOT or CLUSTER GETKEYSINSLOT.
+type slotQuery struct {
+	slot   object.Slot
+	counts bool // the reply is the number of keys
+	most   int  // of the names
 }
 
 // maxKeysInSlot bounds the reply of CLUSTER GETKEYSINSLOT.
 const maxKeysInSlot = 1 << 20
 
-func clusterGetKeys(s *session, _ *resp.Command, args [][]byte) resp.Value {
+func parseSlotQuery(args [][]byte) (slotQuery, resp.Error) {
 	slot, ok := resp.ParseInt(args[2])
-	if !ok {
-		return resp.ErrNotInteger.Value()
+	counts, most, outOfRange := len(args) == 3, int64(0), resp.ErrSlotOnly
+	if ok && !counts {
+		most, ok = resp.ParseInt(args[3])
+		outOfRange = resp.ErrSlotOrKeyCount
 	}
-	count, ok := resp.ParseInt(args[3])
-	if !ok {
-		return resp.ErrNotInteger.Value()
+	switch {
+	case !ok:
+		return slotQuery{}, resp.ErrNotInteger
+	case slot < 0 || slot >= object.SlotCount || most < 0:
+		return slotQuery{}, outOfRange
 	}
-	if slot < 0 || slot >= object.SlotCount || count < 0 {
-		return resp.ErrSlotOrKeyCount.Value()
+	return slotQuery{object.Slot(slot), counts, int(min(most, maxKeysInSlot))}, ""
+}
+
+func clusterKeysInSlot(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	q, bad := parseSlotQuery(args)
+	if bad != "" {
+		return bad.Value()
 	}
-	names, err := s.keyReader(keyspace.ClientMap{}).SlotKeys(object.Slot(slot), int(min(count, maxKeysInSlot)))
+	keys := s.keyReader(keyspace.ClientMap{})
+	if q.counts {
+		n, err := keys.SlotSize(q.slot)
+		if err != nil {
+			return s.nodeError(err)
+		}
+		return resp.Int(n)
+	}
+	names, err := keys.SlotKeys(q.slot, q.most)
 	if err != nil {
 		return s.nodeError(err)
 	}

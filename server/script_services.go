@@ -99,6 +99,8 @@ func (c scriptCall) run() resp.Value {
 		return c.onKeyspace(c.size)
 	case "randomkey":
 		return c.onKeyspace(c.randomKey)
+	case "cluster|countkeysinslot", "cluster|getkeysinslot":
+		return c.keysInSlot()
 	case "flushdb", "flushall":
 		if !flushOptionsOK(c.args[1:]) {
 			return resp.ErrSyntax.Value()
@@ -137,6 +139,9 @@ func (c scriptCall) onKeyspace(run func(*command.Keyspace) (resp.Value, error)) 
 	return reply
 }
 
+// listedNameCost is the memory of a name in a reply, without its bytes.
+const listedNameCost = 32
+
 // list returns the names that a scan finds, and its next cursor.
 func (c scriptCall) list(all *command.Keyspace, o *scanOptions) (names []resp.Value, next uint64, err error) {
 	next, err = all.Match(c.caller.DB(), o.pattern, o.cursor, o.count, func(name []byte, t object.Type) (kept int) {
@@ -144,7 +149,7 @@ func (c scriptCall) list(all *command.Keyspace, o *scanOptions) (names []resp.Va
 			return 0
 		}
 		names = append(names, resp.Bulk(bytes.Clone(name)))
-		return len(name) + 32
+		return len(name) + listedNameCost
 	})
 	return names, next, err
 }
@@ -170,6 +175,35 @@ func (c scriptCall) randomKey(all *command.Keyspace) (resp.Value, error) {
 		return resp.Nil(), err
 	}
 	return resp.Bulk(name), err
+}
+
+// keysInSlot is clusterKeysInSlot for a script. It lists the slot for a count too, because the script may have changed keys.
+func (c scriptCall) keysInSlot() resp.Value {
+	q, bad := parseSlotQuery(c.args)
+	switch {
+	case !c.caller.Options().ClusterPort:
+		return resp.ErrClusterDisabled.Value()
+	case bad != "":
+		return bad.Value()
+	}
+	return c.onKeyspace(func(all *command.Keyspace) (reply resp.Value, err error) {
+		var n int64
+		var names []resp.Value
+		if c.srv.keys.Owns(q.slot) {
+			err = all.InSlot(q.slot, func(name []byte) (kept int) {
+				n++
+				if len(names) == q.most {
+					return 0
+				}
+				names = append(names, resp.Bulk(bytes.Clone(name)))
+				return len(name) + listedNameCost
+			})
+		}
+		if q.counts {
+			return resp.Int(n), err
+		}
+		return resp.Array(names...), err
+	})
 }
 
 func (c scriptCall) flush(all *command.Keyspace) (resp.Value, error) {

@@ -27,6 +27,28 @@ func replicasOfTag(w *servertest.Cluster) (slot string, replicas []int) {
 	return strconv.Itoa(int(s)), replicas
 }
 
+// In a MULTI, the keys of a slot are those at the command's place in the queue.
+func TestKeysOfASlotInMulti(t *testing.T) {
+	servertest.RunVirtual(t, "three replicas of four nodes", func(t *testing.T) {
+		w := servertest.NewSettledCluster(t, 4, 3)
+		slot, at := replicasOfTag(w)
+		c := w.Servers[at[0]].DialCluster()
+		c.Want("OK", "SET", "{t}old", "1")
+		w.Servers[0].DialForward().Want("OK", "MSET", "a", "1", "b", "1")
+		count, names := []string{"CLUSTER", "COUNTKEYSINSLOT", slot}, []string{"CLUSTER", "GETKEYSINSLOT", slot, "5"}
+		got := servertest.InMulti(c, count, names, []string{"SET", "{t}new", "1"}, count, []string{"DEL", "{t}old"}, names)
+		for i, want := range []string{":1", `["{t}old"]`, "OK", ":2", ":1", `["{t}new"]`} {
+			if shown := servertest.Show(got[i]); shown != want {
+				t.Errorf("reply %d is %s, want %s", i, shown, want)
+			}
+		}
+		outside := w.Servers[6-at[0]-at[1]-at[2]].DialCluster()
+		if shown := servertest.Show(servertest.InMulti(outside, count, count)[0]); shown != ":0" {
+			t.Errorf("a node that is no replica counts %s", shown)
+		}
+	})
+}
+
 // The primary returns without its hints. Each command gets a cluster of its own, since a listing may repair the replicas.
 func TestListingsAfterAnOutage(t *testing.T) {
 	for _, c := range []struct{ command, reply string }{
