@@ -8,8 +8,8 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// A field expires without a write, so the number of fields in a key row may be out of date. The first operation that asks for the number walks
-// over the hash, and makes its object.Timetable. Later operations subtract the fields that are due.
+// A field expires without a write, so the number of fields in a key row may be out of date. An operation subtracts the fields that are due in
+// the hash's object.Timetable. That table begins with the first expiry of a large hash, or else with a walk over the hash.
 
 // expiryScan is what walks over the fields of one stale key have found, so that a run of operations on the key does not repeat them.
 type expiryScan struct {
@@ -91,9 +91,14 @@ func (expiryIndex) kinds() (elements, own byte) { return object.SubHashField, 0 
 func (expiryIndex) rebuild(Key) error { return nil }
 
 func (expiryIndex) update(key Key) {
-	if known := key.knownRanks(object.SubHashField); known != nil {
-		known.expiries.Follow(key.state)
-		known.digest, _ = key.state.RankedDigest(object.SubHashField)
+	k, known := key.state, key.knownRanks(object.SubHashField)
+	if known == nil && k.BeginsExpiries() && k.Count(object.SubHashField) > key.opts.RankBlock { // a smaller hash costs only a short walk
+		known = key.newRanks(key.rowKey(nil), object.SubHashField)
+		known.expiries = k.NewTimetable()
+	}
+	if known != nil {
+		known.expiries.Follow(k)
+		known.digest, _ = k.RankedDigest(object.SubHashField)
 	}
 }
 

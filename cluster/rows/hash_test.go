@@ -54,7 +54,13 @@ func TestCountsFollowExpiringFields(t *testing.T) {
 			func(m *object.Mutation, sub []byte) { m.DropElement(0, sub) },
 		}
 		walks := 0
-		for range steps {
+		for step := range steps {
+			if step == steps/2 {
+				if walks > 0 {
+					t.Errorf("standalone %v: %d counts have walked over a hash whose expiries were all seen", standalone, walks)
+				}
+				h.store.Reset()
+			}
 			h.changeFields(r.Perm(fields)[:1+r.IntN(30)], changes[r.IntN(len(changes))])
 			h.clock = h.clock.Add(r.Int64N(3))
 			if h.countFields() > 0 {
@@ -65,6 +71,24 @@ func TestCountsFollowExpiringFields(t *testing.T) {
 			t.Errorf("standalone %v: %d counts have walked over the hash", standalone, walks)
 		}
 	}
+}
+
+// One write gives fields expiries, deletes the key, and writes the fields again.
+func TestClearedExpiriesAreNotCounted(t *testing.T) {
+	h := newTestHost(t, false, Options{})
+	w, at := Write{Scratch: new(Scratch)}, h.clock.UnixMilli()+5
+	k, key := h.load(w.Scratch), func(name int) []byte { return object.Field(fmt.Appendf(nil, "%06d", name)) }
+	k.Apply(&object.Change{SetElement: true, Sub: key(0), SetExpiry: true, ExpireAt: at}, object.Stamp{HLC: h.clock, Node: 1, Inc: 1})
+	h.clock++
+	var m object.Mutation
+	m.ClearOld(0, 0)
+	for name := range 2 * DefaultRankBlock {
+		m.SetElement(0, key(name), nil)
+	}
+	m.SetElementUntil(0, key(2*DefaultRankBlock), nil, at)
+	h.commit(w, k, &m)
+	h.clock = h.clock.Add(10)
+	h.countFields()
 }
 
 // No command gives a member of a set an expiry, but a row from a peer may have one.

@@ -64,6 +64,7 @@ func (k *KeyState) summarizeInPlace(sub []byte, was, now *ElementRow) {
 		s, ok := &all[i], true
 		if s.Floor != k.Clear {
 			*s, ok = s.Under(k.Clear)
+			k.unlisted = k.unlisted || len(k.lapses) > 0
 		}
 		if !ok || s.countedAhead(k.now) || k.outlivedBy(now) {
 			k.Row.Summaries = nil
@@ -168,6 +169,7 @@ func (k *KeyState) Recount(stored iter.Seq2[[]byte, *ElementRow]) {
 // count makes the summaries for the key's clear. It returns the stamp of an element that has outlived the key's expiry unnoticed, or zero.
 func (k *KeyState) count(stored iter.Seq2[[]byte, *ElementRow]) (outliving Stamp) {
 	k.Track, k.changes = false, nil // it changes none
+	k.unlisted = true
 	if k.Row.Dead = nil; k.Window != 0 && k.Row.Packed == nil {
 		k.Row.Dead = Dead{}
 	}

@@ -77,6 +77,7 @@ func (k *KeyState) applyFill(c *Change, s Stamp) {
 	}
 	k.Fill, k.Bulk, k.Elements, k.AllElements = &Fill{*c.Bulk, s}, nil, nil, false // the clear covers all other elements
 	k.Track, k.changes = false, nil
+	k.unlisted = true
 	k.holdElements(k.Fill.Bulk[0].First[0])
 	k.copySummaries()
 	k.Fill.each(func(sub []byte, e *ElementRow) { k.summarizeInPlace(sub, nil, e) })

@@ -51,6 +51,9 @@ func (k *KeyState) noteLapses(sub []byte, was, now *ElementRow) {
 	k.lapses = k.AppendLapse(k.lapses, sub, now)
 }
 
+// BeginsExpiries reports whether the view has given a hash all its expiries. An empty Timetable can then follow the view, without a walk.
+func (k *KeyState) BeginsExpiries() bool { return len(k.lapses) > 0 && !k.unlisted }
+
 // MaxLapses is the most milliseconds in a Timetable, which then takes about 400 KB.
 const MaxLapses = 16 << 10
 
@@ -64,7 +67,7 @@ type Timetable struct {
 	due               []Lapse
 }
 
-// NewTimetable returns an empty table for the fields that the summary of a stale key counts.
+// NewTimetable returns an empty table for the fields that the summary of a key counts.
 func (k *KeyState) NewTimetable() *Timetable {
 	s, _ := k.Counted(SubHashField)
 	now := k.now.UnixMilli()

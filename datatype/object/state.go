@@ -14,7 +14,7 @@ func (r *KeyRow) StripLocal() {
 // Settle marks k as stored: nothing in it is dirty.
 func (k *KeyState) Settle() {
 	k.dirty, k.bare, k.rankChange, k.changes = false, false, [rankSlots]uint64{}, nil
-	k.lapses = nil
+	k.lapses, k.unlisted = nil, encodesExpires(k.Row.Summaries)
 	k.ranked = k.rankedFloor()
 	for i := range k.Elements {
 		k.Elements[i].dirty = false

@@ -127,6 +127,7 @@ type KeyState struct {
 
 	rankChange [rankSlots]uint64 // how the digests of the summaries have changed
 	lapses     []Lapse           // how the expiries of the fields have changed
+	unlisted   bool              // lapses may lack expiries that the summary counts, or have some that a clear has ended
 	ranked     Stamp             // the floor of the sorted set's summary as it is stored: under it the scores are in the index
 	reindex    bool              // the index may have members at scores that they do not show: see Reindex
 	// KeepsSiblings says that the key has the rule "conflict: siblings" on this node. Apply then turns writes of a string, and its deletion, into
