@@ -308,7 +308,8 @@ type geoSearch struct {
 	command.Tally
 	geoQuery
 	cover []geo.Range // what it reads; empty until the center is known
-	most  int         // with ANY, how many members it reads of each range; 0 for all
+	most  int         // with COUNT, how many members it reads of each range; 0 for all
+	probe float64     // the radius that it reads in place of the area; 0 for none. See geo_nearest.go
 	tries int         // how often the center has moved, or whole ranges were too few: after maxTries it reads all members
 }
 
@@ -328,6 +329,9 @@ func (o *geoSearch) begin() {
 	}
 	if o.any && o.count < math.MaxInt32 {
 		o.most = int(o.count)
+	}
+	if o.wantsNearest() {
+		o.most = max(crowdedRange, crowdedFactor*int(o.count))
 	}
 }
 
@@ -395,9 +399,13 @@ func (o *geoSearch) locate(k *object.KeyState) resp.Error {
 
 // find returns the members in the area in the order of their scores; with ANY, only the first. It is false when more is to be read.
 func (o *geoSearch) find(k *object.KeyState) (matches []geoMatch, ok bool) {
+	if o.tries > maxTries && o.wantsNearest() { // the view has all members
+		o.most, o.probe = 0, 0
+		o.cover = o.area.Cover()
+	}
 	if len(o.members) > 0 {
 		// A view of a small set may have all members already. But replicas compare only what Reads names.
-		if cover := o.area.Cover(); !slices.Equal(cover, o.cover) {
+		if cover := o.searched().Cover(); !slices.Equal(cover, o.cover) {
 			if o.cover, o.tries = cover, o.tries+1; o.tries <= maxTries+1 {
 				return nil, false
 			}
@@ -408,7 +416,7 @@ func (o *geoSearch) find(k *object.KeyState) (matches []geoMatch, ok bool) {
 		for _, e := range members {
 			score := object.Score(e.Row.Value)
 			meters, inside := o.area.Contains(geo.At(score))
-			if !inside {
+			if !inside || o.probe > 0 && meters > o.probe {
 				continue
 			}
 			if matches = append(matches, geoMatch{zsetMember{e.Sub[1:], score}, meters}); o.any && int64(len(matches)) == o.count {
@@ -416,19 +424,26 @@ func (o *geoSearch) find(k *object.KeyState) (matches []geoMatch, ok bool) {
 			}
 		}
 		if !enough || o.most > 0 && len(members) == o.most {
-			o.widen()
+			o.readOtherwise(k)
 			return nil, false
 		}
+	}
+	if o.probe > 0 && int64(len(matches)) < o.count {
+		o.growProbe()
+		return nil, false
 	}
 	return matches, true
 }
 
-// widen makes the next evaluation read more of each range, or all members if it has read whole ranges in vain.
-func (o *geoSearch) widen() {
+// readOtherwise follows a range that the view lacks in part. The next evaluation reads a smaller probe, or more of each range, or all members
+// if it has read whole ranges in vain.
+func (o *geoSearch) readOtherwise(k *object.KeyState) {
 	const growth = 8
 	switch {
 	case o.most == 0:
 		o.tries++
+	case o.wantsNearest():
+		o.shrinkProbe(k)
 	case o.most > math.MaxInt32/growth:
 		o.most = 0
 	default:

@@ -80,6 +80,44 @@ func TestGeoSearchReadsItsArea(t *testing.T) {
 	})
 }
 
+// With COUNT, a search returns the first members of the whole search, and reads far fewer rows than a crowded area has.
+func TestGeoSearchReadsTheNearestMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const key, n = "{c}map", 12_000
+		w, r := servertest.NewCluster(t, 3, 2), testseed.Rand()
+		primary, other := dialFor(w, key)
+		for first := 0; first < n; first += 1000 { // a city at the 180th meridian, with a dense center and one crowded address
+			args, spread := []string{"GEOADD", key}, []float64{0, 0.01, 0.2, 0.2}[min(first/1000, 3)]
+			for i := range 1000 {
+				longitude := math.Remainder(180+spread*r.NormFloat64(), 360)
+				args = append(args, fmt.Sprint(longitude), fmt.Sprint(50+spread*r.NormFloat64()), fmt.Sprint("m", first+i))
+			}
+			primary.Want(":1000", args...)
+		}
+		for _, c := range []struct {
+			options string
+			few     bool // rows are read
+		}{
+			{"FROMMEMBER m5000 BYRADIUS 100 km", true}, {"FROMLONLAT -179.9 50.1 BYRADIUS inf km", false},
+			{"FROMLONLAT 179.8 49.9 BYBOX 200 100 km", true}, {"FROMLONLAT 179.8 49.9 BYBOX 200 0.01 km", false},
+			{"FROMMEMBER m1 BYRADIUS 100 km", false}, {"FROMLONLAT 178 50 BYRADIUS 200 km", false}, {"FROMMEMBER m1500 BYRADIUS 3 m", true},
+		} {
+			all := strings.Fields("GEOSEARCH " + key + " " + c.options + " ASC WITHDIST")
+			want := primary.Do(all...)
+			want.Elems = want.Elems[:min(10, len(want.Elems))]
+			for way, run := range []servertest.Runner{servertest.Plainly, servertest.InMulti, inScript, inTwoSlots} {
+				before := w.RowsRead.Load()
+				got := run([]*servertest.Client{primary, other}[way%2], append(all, "COUNT", "10"))[0]
+				rows := w.RowsRead.Load() - before
+				restartsOften := way == 1 && strings.HasPrefix(c.options, "FROMMEMBER") // such a MULTI reads the whole key in the end
+				if servertest.Show(got) != servertest.Show(want) || c.few && !restartsOften && rows > n/2 {
+					t.Errorf("%s, way %d: %d rows read for\n%s, want\n%s", c.options, way, rows, servertest.Show(got), servertest.Show(want))
+				}
+			}
+		}
+	})
+}
+
 func optionsOf(a geo.Area, seventh geo.Point) string {
 	center := fmt.Sprint("FROMLONLAT ", a.Center.Longitude, a.Center.Latitude)
 	if a.Center == seventh {
