@@ -112,12 +112,27 @@ func (s *Sketch) Merge(v Value) error {
 		return s.mergeSparse(body)
 	}
 	s.dense = true
-	for i := range registers / 4 {
-		four, r := readGroup(body[3*i:]), s.ranks[4*i:4*i+4]
-		r[0], r[1] = max(r[0], uint8(four&63)), max(r[1], uint8(four>>6&63))
-		r[2], r[3] = max(r[2], uint8(four>>12&63)), max(r[3], uint8(four>>18))
+	for i := range registers / 8 {
+		six, ranks := body[6*i:6*i+6], s.ranks[8*i:8*i+8]
+		packed := uint64(binary.LittleEndian.Uint32(six)) | uint64(binary.LittleEndian.Uint16(six[4:]))<<32
+		binary.LittleEndian.PutUint64(ranks, maxOfBytes(binary.LittleEndian.Uint64(ranks), spreadRanks(packed)))
 	}
 	return nil
+}
+
+// spreadRanks gives each of eight ranks of 6 bits a byte of its own.
+func spreadRanks(x uint64) uint64 {
+	x = x&0xffffff | x>>24<<32
+	x = x&0x00000fff_00000fff | x&0x00fff000_00fff000<<4
+	return x&0x003f003f_003f003f | x&0x0fc00fc0_0fc00fc0<<2
+}
+
+// maxOfBytes returns the greater of each pair of bytes. REQUIRES: no byte is above 127.
+func maxOfBytes(a, b uint64) uint64 {
+	const highBits = 0x80808080_80808080
+	keeps := ((a | highBits) - b) & highBits // of the bytes in which a is not less than b
+	keeps -= keeps >> 7
+	return a&keeps | b&^keeps
 }
 
 // mergeSparse ends at the first run beyond the last register, so a long damaged value costs no more than a sound value.
