@@ -3,6 +3,7 @@ package rows
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
 	"github.com/rondokv/rondo/datatype/object"
@@ -95,9 +96,11 @@ func (key Key) loadLive() error {
 	k.Elements, k.AllElements, k.LiveOnly = elementcache.TakeRoom(), true, true
 	for i := range k.Row.Summaries {
 		kind := k.Row.Summaries[i].Kind
-		if counted, _ := k.Counted(kind); counted.Count == 0 {
+		counted, _ := k.Counted(kind)
+		if counted.Count == 0 {
 			continue
 		}
+		k.Elements = slices.Grow(k.Elements, int(counted.Count)+len(have))
 		in := elementcache.Range{Owner: key.rowKey(nil), From: []byte{kind}, To: []byte{kind + 1}, Keep: true, Fill: true}
 		_, err := key.scanLive(in, func(sub []byte, e *object.ElementRow) bool {
 			if !deleted(sub, e, k.Clear) && !holdsElement(have, sub) {
