@@ -94,7 +94,7 @@ func (key Key) newRanks(row []byte, kind byte) *ranks {
 	return r
 }
 
-// makeRoomForRanks evicts the least recently used ranks of a kind if that kind is at its limit. Blocks and timetables have cost a walk over their key, so
+// makeRoomForRanks evicts the least recently used ranks of a kind if that kind is at its limit. Blocks and timetables would cost a walk over their key, so
 // they stay beyond the limit, while all blocks of the kind are within keptBlocks.
 func (c *caches) makeRoomForRanks(kind byte) {
 	room, blocks := maxRanksOf(kind), 0

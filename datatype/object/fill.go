@@ -162,6 +162,7 @@ func (b Bulk) ofRun(r *Run) (from, to int) {
 func (k *KeyState) ShowPiece(es []ElementState) {
 	k.Elements, k.AllElements, k.reindex, k.ranked = es, false, false, k.rankedFloor()
 	k.Track, k.changes = false, nil
+	k.lapses, k.unlisted = nil, true
 }
 
 // A piece of a fill travels as the value of an element row with the fill's stamp. No element has the sub of that row.
