@@ -108,7 +108,8 @@ func (g *group) sift(s *stream.Stream, rows []command.Element, minIdle int64, mo
 			}
 		case exists:
 			found.idle = append(found.idle, p)
-		case !p.Released: // the count of released entries needs its row
+		case p.Released: // the count of released entries needs its row
+		case !stream.Later(s.Floor, s.Deleted).Before(p.ID): // a later entry may still be on its way from another replica
 			found.deleted = append(found.deleted, p)
 		}
 		if most > 0 && len(found.idle) == most || len(found.deleted) == timedAtOnce {
