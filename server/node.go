@@ -84,8 +84,6 @@ type peers interface {
 type Keyspace interface {
 	// At returns the keys that a client reads at a level.
 	At(level quorum.Choice, client keyspace.Client) keyspace.Reader
-	// Owns reports whether this node is a replica of a slot.
-	Owns(slot object.Slot) bool
 	// List begins a listing of all keys of the ring, for an export.
 	List(db uint8, level quorum.Choice, slotOf func(object.KeyRef) object.Slot) *keyspace.Listing
 	// Databases covers the keys that this node stores, and DatabasesAnywhere also knows the databases of other nodes.

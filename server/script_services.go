@@ -177,7 +177,8 @@ func (c scriptCall) randomKey(all *command.Keyspace) (resp.Value, error) {
 	return resp.Bulk(name), err
 }
 
-// keysInSlot is clusterKeysInSlot for a script. It lists the slot for a count too, because the script may have changed keys.
+// keysInSlot is clusterKeysInSlot for a script. It lists the slot for a count too, because the script may have changed keys. Any node
+// answers for any slot, since a script may run at another node than its client's.
 func (c scriptCall) keysInSlot() resp.Value {
 	q, bad := parseSlotQuery(c.args)
 	switch {
@@ -186,22 +187,16 @@ func (c scriptCall) keysInSlot() resp.Value {
 	case bad != "":
 		return bad.Value()
 	}
-	return c.onKeyspace(func(all *command.Keyspace) (reply resp.Value, err error) {
-		var n int64
-		var names []resp.Value
-		if c.srv.keys.Owns(q.slot) {
-			err = all.InSlot(q.slot, func(name []byte) (kept int) {
-				n++
-				if len(names) == q.most {
-					return 0
-				}
-				names = append(names, resp.Bulk(bytes.Clone(name)))
-				return len(name) + listedNameCost
-			})
-		}
+	return c.onKeyspace(func(all *command.Keyspace) (resp.Value, error) {
 		if q.counts {
-			return resp.Int(n), err
+			n, err := all.InSlot(q.slot, math.MaxInt, func([]byte) int { return 0 })
+			return resp.Int(int64(n)), err
 		}
+		var names []resp.Value
+		_, err := all.InSlot(q.slot, q.most, func(name []byte) (kept int) {
+			names = append(names, resp.Bulk(bytes.Clone(name)))
+			return len(name) + listedNameCost
+		})
 		return resp.Array(names...), err
 	})
 }

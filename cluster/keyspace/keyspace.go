@@ -123,12 +123,6 @@ func (k *Keyspace) standalone() bool {
 	return len(m) == 1 && object.NodeID(m[0].ID) == k.o.ID
 }
 
-// Owns reports whether this node is a replica of a slot.
-func (k *Keyspace) Owns(slot object.Slot) bool {
-	r := k.o.Ring()
-	return r.Owns(r.PartitionOf(ring.Slot(slot)), ring.NodeID(k.o.ID))
-}
-
 func (k *Keyspace) atOne() Reader { return k.At(quorum.Choice{Level: quorum.One}, nil) }
 
 // Scan is Reader.Scan at the level ONE.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/quorum"
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -214,8 +215,9 @@ func (r Reader) SlotKeys(slot object.Slot, limit int) (names [][]byte, err error
 
 // readsLocally reports whether this node answers for a slot from its own rows. A former owner that still has rows does not.
 func (r Reader) readsLocally(slot object.Slot) bool {
-	if !r.keys.Owns(slot) {
-		return r.keys.o.Counts.In(slot, 0).Keys == 0
+	o := &r.keys.o
+	if current := o.Ring(); !current.Owns(current.PartitionOf(ring.Slot(slot)), ring.NodeID(o.ID)) {
+		return o.Counts.In(slot, 0).Keys == 0
 	}
 	return r.level.Level == quorum.One || r.keys.standalone()
 }

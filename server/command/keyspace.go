@@ -67,20 +67,22 @@ func (k *Keyspace) Match(db uint8, pattern []byte, cursor uint64, count int, fn 
 	return cursor, err
 }
 
-// InSlot is Scan for all keys of database 0 in one slot.
-func (k *Keyspace) InSlot(slot object.Slot, fn func(name []byte) (kept int)) (err error) {
+// InSlot is Scan for up to most keys of database 0 in one slot. It returns their number. Its pages grow, because the last one reaches into
+// later slots.
+func (k *Keyspace) InSlot(slot object.Slot, most int, fn func(name []byte) (kept int)) (n int, err error) {
 	within := func(cursor uint64) bool { return cursor>>object.HashBits == uint64(slot) }
-	for cursor, size := uint64(slot)<<object.HashBits, 0; ; {
-		cursor, err = k.page(keyQuery{cursor: cursor, count: ScanChunk}, func(name []byte, t object.Type) {
-			if t != object.TypeNone && within(k.source.cursor(object.KeyRef{Name: name})) {
+	cursor, size := uint64(slot)<<object.HashBits, 0
+	for count, more := 1, true; more && n < most; count = min(4*count, ScanChunk) {
+		cursor, err = k.page(keyQuery{cursor: cursor, count: count}, func(name []byte, t object.Type) {
+			if n < most && t != object.TypeNone && within(k.source.cursor(object.KeyRef{Name: name})) {
+				n++
 				size += fn(name)
 			}
 		})
 		k.s.checkSize(size)
-		if err != nil || cursor == 0 || !within(cursor) {
-			return err
-		}
+		more = err == nil && cursor != 0 && within(cursor)
 	}
+	return n, err
 }
 
 func (k *Keyspace) page(q keyQuery, fn func(name []byte, t object.Type)) (next uint64, err error) {

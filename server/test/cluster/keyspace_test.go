@@ -42,9 +42,10 @@ func TestKeysOfASlotInMulti(t *testing.T) {
 				t.Errorf("reply %d is %s, want %s", i, shown, want)
 			}
 		}
-		outside := w.Servers[6-at[0]-at[1]-at[2]].DialCluster()
-		if shown := servertest.Show(servertest.InMulti(outside, count, count)[0]); shown != ":0" {
-			t.Errorf("a node that is no replica counts %s", shown)
+		one := []string{"CLUSTER", "GETKEYSINSLOT", slot, "1"}
+		got = servertest.InMulti(c, []string{"MSET", "{t}a", "1", "{t}b", "1"}, one, count)
+		if len(got[1].Elems) != 1 || got[2].Int != 3 {
+			t.Errorf("one name of three keys: %s of %s", servertest.Show(got[1]), servertest.Show(got[2]))
 		}
 	})
 }
