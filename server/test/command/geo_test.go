@@ -115,6 +115,12 @@ func TestGeoSearchReadsTheNearestMembers(t *testing.T) {
 				}
 			}
 		}
+		for range 40 {
+			all := strings.Fields(fmt.Sprint("GEOSEARCH ", key, " FROMLONLAT ", 179.4+0.6*r.Float64(), " ", 49.5+r.Float64(), " BYRADIUS 30 km ASC"))
+			want, count := primary.Do(all...), 1+r.IntN(20)
+			want.Elems = want.Elems[:min(count, len(want.Elems))]
+			primary.Want(servertest.Show(want), append(all, "COUNT", fmt.Sprint(count))...)
+		}
 	})
 }
 
