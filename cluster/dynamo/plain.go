@@ -122,7 +122,7 @@ func (pl plain) Execute(now timing.Time, op *inflight.Op) error {
 	ended := pl.coord.EndIfStale(now, op, pl.permission.Bypasses())
 	switch {
 	case ended:
-	case op.Write && pl.meetsTransaction(op):
+	case op.Write && pl.meetsTransaction(op), !op.Write && pl.refusesOwnRead(op):
 		pl.txns.need().Divert(now, op, route.Locked)
 	case !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(pl.Env, op) == wire.GuardEntries:
 		pl.txns.need().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
@@ -130,6 +130,12 @@ func (pl plain) Execute(now timing.Time, op *inflight.Op) error {
 		return pl.coord.Apply(now, op)
 	}
 	return nil
+}
+
+// refusesOwnRead reports whether this node would now refuse the Read that it has sent. The evaluation loads its rows again, and they may
+// have a transaction without an earlier one.
+func (pl plain) refusesOwnRead(op *inflight.Op) bool {
+	return op.Gather.Read != nil && op.From == local.FromData && pl.voter.Refuses(pl.Opts.ID, op.Gather.Read, op.Reads.Keys)
 }
 
 // ReadMore implements inflight.Role.

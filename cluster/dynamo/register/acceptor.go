@@ -165,6 +165,8 @@ func (a *Acceptor) replace(b *Buffer, v wire.RegisterVersion, entries []*wire.En
 	}
 	if v.Ballot != a.version.Ballot {
 		a.since = sent
+	} else if v.Number > a.version.Number+1 { // the versions in between may have had other entries
+		a.floor = max(a.floor, sent)
 	}
 	if former := a.version.Ballot.Node; former != 0 && former != v.Ballot.Node {
 		a.moved = sent
