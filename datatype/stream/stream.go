@@ -28,6 +28,7 @@ type Stream struct {
 	self    WriterID
 	writers []writer
 	highest ID  // no entry ever had a greater id
+	based   ID  // the last id that XSETID or RESTORE has set
 	saved   int // 1 + the index of the change that writes the own row; 0 for none
 	first   answer[ID]
 	length  answer[int]
@@ -43,7 +44,7 @@ func Open(in *object.Input, v *object.View, key int) *Stream {
 		d := decoder{b: value}
 		if len(sub) == len(baseSub()) { // it sorts first
 			s.State, seen = decodeBase(&d)
-			s.highest = d.id()
+			s.highest, s.based = d.id(), s.Last
 			continue
 		}
 		w := decodeWriter(sub, &d)
@@ -190,7 +191,12 @@ func (s *Stream) Set(m *object.Mutation, to State) {
 		b = appendTally(appendWriter(b, s.writers[i].id), s.writers[i].tally)
 	}
 	m.SetElement(s.key, baseSub(), appendID(b, s.highest))
-	s.State = to
+	s.State, s.based = to, to.Last
+}
+
+// MayHaveRemoved reports whether the state explains why an entry is missing. A later entry may be on its way from another replica.
+func (s *Stream) MayHaveRemoved(id ID) bool {
+	return !Later(Later(s.Floor, s.Deleted), s.based).Before(id)
 }
 
 // New returns an empty stream for a key that the operation has cleared, as RESTORE does.

@@ -109,7 +109,7 @@ func (g *group) sift(s *stream.Stream, rows []command.Element, minIdle int64, mo
 		case exists:
 			found.idle = append(found.idle, p)
 		case p.Released: // the count of released entries needs its row
-		case !stream.Later(s.Floor, s.Deleted).Before(p.ID): // a later entry may still be on its way from another replica
+		case s.MayHaveRemoved(p.ID):
 			found.deleted = append(found.deleted, p)
 		}
 		if most > 0 && len(found.idle) == most || len(found.deleted) == timedAtOnce {

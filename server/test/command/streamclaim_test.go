@@ -131,28 +131,32 @@ func TestFirstClaimOfASmallStream(t *testing.T) {
 	})
 }
 
-// The ids of trimmed entries stay pending, and only the first reads with CLAIM pay for them.
+// The ids of trimmed entries stay pending, and only the first reads with CLAIM pay for them. A dump does not say how far the trim went.
 func TestClaimBehindTrimmedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 2200
 		w := servertest.NewSettledCluster(t, 2, 2)
-		c, key := w.Dial(0), keyed("S", strconv.Itoa(n))[0]
+		c, trimmed := w.Dial(0), keyed("S", strconv.Itoa(n))[0]
 		fillGroup(c, n)
-		atAll(c, "XGROUP SETID "+key+" g $")
-		pending := atAll(c, "XPENDING "+key+" g").Elems[0].Int
-		atAll(c, fmt.Sprintf("XTRIM %s MINID %d", key, pending))
-		var ids []string
-		var rows int64
-		for range 8 {
-			before := w.RowsRead.Load()
-			ids = deliveredIDs(atAll(c, "XREADGROUP GROUP g y COUNT 1 CLAIM 0 STREAMS "+key+" >"))
-			rows = w.RowsRead.Load() - before
-		}
-		if want := fmt.Sprint(pending, "-0"); !slices.Equal(ids, []string{want}) || rows >= n/4 {
-			t.Errorf("claimed %v with %d rows read, want %s", ids, rows, want)
-		}
-		if left := atAll(c, "XPENDING "+key+" g").Elems[0].Int; left != pending {
-			t.Errorf("%d of %d ids are pending", left, pending)
+		atAll(c, "XGROUP SETID "+trimmed+" g $")
+		pending := atAll(c, "XPENDING "+trimmed+" g").Elems[0].Int
+		atAll(c, fmt.Sprintf("XTRIM %s MINID %d", trimmed, pending))
+		restored := trimmed + "-restored"
+		c.Want("OK", "AT", "ALL", "RESTORE", restored, "0", c.Do("DUMP", trimmed).Str)
+		for _, key := range []string{trimmed, restored} {
+			var ids []string
+			var rows int64
+			for range 8 {
+				before := w.RowsRead.Load()
+				ids = deliveredIDs(atAll(c, "XREADGROUP GROUP g y COUNT 1 CLAIM 0 STREAMS "+key+" >"))
+				rows = w.RowsRead.Load() - before
+			}
+			if want := fmt.Sprint(pending, "-0"); !slices.Equal(ids, []string{want}) || rows >= n/4 {
+				t.Errorf("%s: claimed %v with %d rows read, want %s", key, ids, rows, want)
+			}
+			if left := atAll(c, "XPENDING "+key+" g").Elems[0].Int; left != pending {
+				t.Errorf("%s: %d of %d ids are pending", key, left, pending)
+			}
 		}
 	})
 }
