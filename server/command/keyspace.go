@@ -70,9 +70,10 @@ func (k *Keyspace) Match(db uint8, pattern []byte, cursor uint64, count int, fn 
 // InSlot is Scan for up to most keys of database 0 in one slot. It returns their number. Its pages grow, because the last one reaches into
 // later slots.
 func (k *Keyspace) InSlot(slot object.Slot, most int, fn func(name []byte) (kept int)) (n int, err error) {
+	const firstSlotPage = 16
 	within := func(cursor uint64) bool { return cursor>>object.HashBits == uint64(slot) }
 	cursor, size := uint64(slot)<<object.HashBits, 0
-	for count, more := 1, true; more && n < most; count = min(4*count, ScanChunk) {
+	for count, more := min(most, firstSlotPage), true; more && n < most; count = min(4*count, ScanChunk) {
 		cursor, err = k.page(keyQuery{cursor: cursor, count: count}, func(name []byte, t object.Type) {
 			if n < most && t != object.TypeNone && within(k.source.cursor(object.KeyRef{Name: name})) {
 				n++

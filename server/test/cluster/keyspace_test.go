@@ -47,6 +47,10 @@ func TestKeysOfASlotInMulti(t *testing.T) {
 		if len(got[1].Elems) != 1 || got[2].Int != 3 {
 			t.Errorf("one name of three keys: %s of %s", servertest.Show(got[1]), servertest.Show(got[2]))
 		}
+		outside := w.Servers[6-at[0]-at[1]-at[2]].DialCluster()
+		if shown := servertest.Show(servertest.InMulti(outside, count, count)[0]); shown != ":3" {
+			t.Errorf("a node that is no replica counts %s", shown)
+		}
 	})
 }
 
