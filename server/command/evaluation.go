@@ -278,11 +278,7 @@ func (x *evaluation) needFound(e object.ElementRef) {
 	if e.Key < len(x.keys) && x.keys[e.Key].Knows(e.Sub) || x.covers(&e) || x.reads.has(&e) {
 		return
 	}
-	t := &x.reads.touched[e.Key]
-	if x.in.Load == nil && len(x.wanted.Elements) == 0 {
-		t.misses++
-	}
-	if t.misses > maxMisses {
+	if x.missesTooOften(e.Key) {
 		e.Sub = nil
 	}
 	x.need(e)
@@ -292,13 +288,18 @@ func (x *evaluation) needFound(e object.ElementRef) {
 // the key is read whole.
 const maxMisses = 8
 
-// needPart asks for a run or a sample that a draft lacks, or for all elements.
-func (x *evaluation) needPart(e object.ElementRef, stuck bool) {
-	t := &x.reads.touched[e.Key]
-	if x.in.Load == nil {
+// missesTooOften counts a miss, once for each evaluation that must begin again. It reports whether the key has had more than maxMisses.
+func (x *evaluation) missesTooOften(key int) bool {
+	t := &x.reads.touched[key]
+	if x.in.Load == nil && len(x.wanted.Elements) == 0 {
 		t.misses++
 	}
-	if stuck || t.misses > maxMisses || x.v.Keys[e.Key].AllElements { // a node loads no parts of a key that it has loaded whole
+	return t.misses > maxMisses
+}
+
+// needPart asks for a run or a sample that a draft lacks, or for all elements.
+func (x *evaluation) needPart(e object.ElementRef, stuck bool) {
+	if x.missesTooOften(e.Key) || stuck || x.v.Keys[e.Key].AllElements { // a node loads no parts of a key that it has loaded whole
 		e.Run, e.Sample = nil, nil
 	}
 	x.need(e)

@@ -397,7 +397,8 @@ func (o *geoSearch) locate(k *object.KeyState) resp.Error {
 	return o.badRadius
 }
 
-// find returns the members in the area in the order of their scores; with ANY, only the first. It is false when more is to be read.
+// find returns the members in both the area and the probe, in the order of their scores; with ANY, only the first. It is false when more
+// is to be read.
 func (o *geoSearch) find(k *object.KeyState) (matches []geoMatch, ok bool) {
 	if o.tries > maxTries && o.wantsNearest() { // the view has all members
 		o.most, o.probe = 0, 0

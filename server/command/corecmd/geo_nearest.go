@@ -29,8 +29,8 @@ func (q *geoQuery) wantsNearest() bool {
 // reach returns the radius from which a probe saves nothing.
 func (q *geoQuery) reach() float64 {
 	const farthest = 20e6 // meters between opposite places
-	if q.area.Box {
-		return min(max(q.area.Width, q.area.Height)/2, farthest)
+	if a := &q.area; a.Box { // a circle around a thin box has far more members than the box's cover
+		return min(max(min(a.Width, a.Height), max(a.Width, a.Height)/probeStep)/2, farthest)
 	}
 	return min(q.area.Radius, farthest)
 }
@@ -43,12 +43,14 @@ func (o *geoSearch) searched() *geo.Area {
 	return &geo.Area{Center: o.area.Center, Radius: o.probe}
 }
 
-// shrinkProbe follows a crowded range. The first probe would have enough members if the whole set were spread evenly over the area.
+// shrinkProbe follows a crowded range. The first probe would have enough members if the whole set were spread evenly over the area. Most of
+// a large set may lie elsewhere, so that probe has a least size.
 func (o *geoSearch) shrinkProbe(k *object.KeyState) {
 	radius := o.probe / probeStep
 	if o.probe == 0 {
+		const least, most = 1.0 / (probeStep * probeStep * probeStep), 1.0 / probeStep
 		share := float64(crowdedFactor*o.count) / float64(max(memberCount(k), 1))
-		radius = o.reach() * min(math.Sqrt(share), 1.0/probeStep)
+		radius = o.reach() * min(max(math.Sqrt(share), least), most)
 	}
 	if radius < leastProbe {
 		o.most = 0

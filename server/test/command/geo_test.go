@@ -109,8 +109,7 @@ func TestGeoSearchReadsTheNearestMembers(t *testing.T) {
 				before := w.RowsRead.Load()
 				got := run([]*servertest.Client{primary, other}[way%2], append(all, "COUNT", "10"))[0]
 				rows := w.RowsRead.Load() - before
-				restartsOften := way == 1 && strings.HasPrefix(c.options, "FROMMEMBER") // such a MULTI reads the whole key in the end
-				if servertest.Show(got) != servertest.Show(want) || c.few && !restartsOften && rows > n/2 {
+				if servertest.Show(got) != servertest.Show(want) || c.few && rows > n/2 {
 					t.Errorf("%s, way %d: %d rows read for\n%s, want\n%s", c.options, way, rows, servertest.Show(got), servertest.Show(want))
 				}
 			}
