@@ -450,9 +450,12 @@ func (o *counting) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 // What it took a walk to find out is known to the next who asks, and the next write stores it.
 func TestCountAfterExpiryLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, newHeldStore(), 0)
-		defer b.node.Close()
+		store := newHeldStore()
+		b := start(t, store, 0)
 		b.expiring("h", 2000, 5)
+		b.node.Close()
+		b = start(t, store, 0) // the hash's timetable was only in memory
+		defer b.node.Close()
 		b.node.stop() // the sweep
 		time.Sleep(6 * time.Second)
 		stored := func() object.Summary {
