@@ -28,7 +28,7 @@ func (q *geoQuery) wantsNearest() bool {
 
 // reach returns the radius from which a probe saves nothing.
 func (q *geoQuery) reach() float64 {
-	const farthest = 20e6 // meters between opposite places
+	const farthest = 20e6    // meters between opposite places
 	if a := &q.area; a.Box { // a circle around a thin box has far more members than the box's cover
 		return min(max(min(a.Width, a.Height), max(a.Width, a.Height)/probeStep)/2, farthest)
 	}
