@@ -30,8 +30,10 @@ func (b breadth) with(other breadth) breadth {
 	return allSlots
 }
 
-// coverage reports whether a scan lists a slot.
+// coverage reports whether a scan lists a slot. nil covers all slots.
 type coverage func(v view, slot uint64) bool
+
+func (c coverage) has(v *view, slot uint64) bool { return c == nil || c(*v, slot) }
 
 // scanInTurn is Scan for a client that also scans the other nodes. The scan starts again whenever it must become broader.
 func (r Reader) scanInTurn(scope Scope, x extent, b breadth, fn func(name []byte, t object.Type)) (next uint64, err error) {
@@ -107,7 +109,7 @@ func (v view) displaced(usual view, scope Scope, self object.NodeID) (b breadth)
 	if len(v.alive) == len(usual.alive) && len(v.sick) == 0 {
 		return ownSlots
 	}
-	for slot := uint64(0); slot < object.SlotCount && b != allSlots; slot = v.partitionEnd(slot) {
+	for slot := uint64(0); slot < object.SlotCount && b != allSlots; slot = partitionEnd(v.Ring, slot) {
 		if node := usual.server(scope, self, slot); node != self && node != v.server(scope, self, slot) {
 			b = b.with(breadthOf(node))
 		}

@@ -50,7 +50,7 @@ func (f *fleet) setMembers(ids ...ring.NodeID) {
 // primaries returns the nodes in a client's map.
 func (f *fleet) primaries() (ids []object.NodeID) {
 	v := f.all[0].view()
-	for slot := uint64(0); slot < object.SlotCount; slot = v.partitionEnd(slot) {
+	for slot := uint64(0); slot < object.SlotCount; slot = partitionEnd(v.Ring, slot) {
 		ids = append(ids, v.server(Own, f.all[0].o.ID, slot))
 	}
 	slices.Sort(ids)

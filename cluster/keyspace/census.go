@@ -26,6 +26,7 @@ type census struct {
 	db         uint8
 	poll       *ask.Poll
 	settleBy   time.Time // until when the census waits for deferred writes; zero: it does not wait
+	wide       bool      // all replicas are asked at once, because some have differed or were slow
 
 	size      int64 // of the decided ballots
 	ballots   []*ballot
@@ -37,7 +38,8 @@ type census struct {
 type ballot struct {
 	slotRange
 	voters   *voters
-	answered replicaSet // in this round
+	asked    replicaSet // in this round
+	answered replicaSet // likewise
 	most     int64      // the highest count
 	decided  bool
 
@@ -131,16 +133,16 @@ func (c *census) tryRound() error {
 	if err != nil {
 		return err
 	}
-	asked, self := c.reopen(), c.electorate.self
-	for node, ballots := range asked {
-		if node != self {
-			c.ask(node, ballots)
-		}
+	for _, b := range c.ballots {
+		b.asked, b.answered = 0, 0
 	}
-	if own := asked[self]; own != nil {
-		c.take(self, own, c.reader.keys.report(c.inquiry(self, own)), nil)
+	if !c.wide {
+		c.askWanted()
+		c.await(patience)
+		c.wide = true
 	}
-	c.await()
+	c.askWanted()
+	c.await(ask.Timeout)
 	for _, b := range c.ballots {
 		if err := b.voters.failure(c.failed(b.voters)); err != nil {
 			return err
@@ -149,25 +151,36 @@ func (c *census) tryRound() error {
 	return nil
 }
 
-// reopen forgets who has answered the ballots, and returns the ballots to ask of each node.
-func (c *census) reopen() map[object.NodeID][]*ballot {
-	asked := map[object.NodeID][]*ballot{}
-	share := len(c.ballots) * c.electorate.Replicas() / len(c.electorate.Members())
+// askWanted asks the wanted replicas of the open ballots, unless this round has asked them already.
+func (c *census) askWanted() {
+	members := c.electorate.Members()
+	asked := make([][]*ballot, len(members))
+	share := len(c.ballots) * c.electorate.Replicas() / len(members)
 	for _, b := range c.ballots {
 		failed, _ := c.failed(b.voters)
-		b.answered = 0
-		eligible := b.voters.eligible(failed)
-		for i, id := range b.voters.ids {
-			if node := object.NodeID(id); eligible.has(i) {
-				ballots := asked[node]
-				if ballots == nil {
-					ballots = make([]*ballot, 0, share)
+		more := b.voters.wanted(failed, c.wide) &^ b.asked
+		b.asked |= more
+		for i, member := range b.voters.members {
+			if more.has(i) {
+				if asked[member] == nil {
+					asked[member] = make([]*ballot, 0, share)
 				}
-				asked[node] = append(ballots, b)
+				asked[member] = append(asked[member], b)
 			}
 		}
 	}
-	return asked
+	var own []*ballot
+	for i, ballots := range asked {
+		switch node := object.NodeID(members[i].ID); {
+		case node == c.electorate.self:
+			own = ballots
+		case ballots != nil:
+			c.ask(node, ballots)
+		}
+	}
+	if self := c.electorate.self; own != nil {
+		c.take(self, own, c.reader.keys.report(c.inquiry(self, own)), nil)
+	}
 }
 
 // followRing begins the open ballots again if the ring has changed, because replicas refuse the old epoch.
@@ -187,13 +200,14 @@ func (c *census) followRing() error {
 	return nil
 }
 
-// await takes answers until all ballots are decided. It waits only briefly for replicas that the level does not need.
-func (c *census) await() {
+// await takes answers until all ballots are decided. It waits for each answer up to a limit, and only briefly for replicas that the level
+// does not need.
+func (c *census) await(limit time.Duration) {
 	for more := true; more; {
 		c.ballots = slices.DeleteFunc(c.ballots, func(b *ballot) bool { return b.decided })
 		wait := patience
 		if slices.ContainsFunc(c.ballots, func(b *ballot) bool { return !b.voters.enough(b.answered) }) {
-			wait = ask.Timeout
+			wait = limit
 		}
 		more = len(c.ballots) > 0 && c.poll.Next(wait)
 	}
@@ -201,6 +215,9 @@ func (c *census) await() {
 
 // failed returns the replicas that have failed, and their errors.
 func (c *census) failed(v *voters) (failed replicaSet, causes []error) {
+	if len(c.failures) == 0 {
+		return 0, nil
+	}
 	for i, id := range v.ids {
 		if err := c.failures[object.NodeID(id)]; err != nil {
 			failed, causes = failed|1<<i, append(causes, err)

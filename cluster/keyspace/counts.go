@@ -27,7 +27,10 @@ type Counts struct {
 }
 
 // slotTable has the counts of one database. It takes 384 KB, and most clusters use only one of their databases.
-type slotTable [object.SlotCount]slotCounts
+type slotTable struct {
+	slots [object.SlotCount]slotCounts
+	used  slotSet // the slots whose number of keys is not 0
+}
 
 // noKeys stands in for the table of a database that has had no key. Nothing writes to it, so its pages take no memory.
 //
@@ -42,13 +45,13 @@ func (c *Counts) table(db uint8) *slotTable {
 	return &noKeys
 }
 
-// toChange returns the counts of a database in a slot for writing.
-func (c *Counts) toChange(slot object.Slot, db uint8) *slotCounts {
+// toChange returns the counts of a database for writing.
+func (c *Counts) toChange(db uint8) *slotTable {
 	t := &c.tables[db]
 	if t.Load() == nil {
 		t.CompareAndSwap(nil, new(slotTable))
 	}
-	return &t.Load()[slot]
+	return t.Load()
 }
 
 type slotCounts struct {
@@ -72,14 +75,14 @@ func (t Tally) Minus(u Tally) Tally {
 
 // In returns the counts of a database in a slot.
 func (c *Counts) In(slot object.Slot, db uint8) Tally {
-	s := &c.table(db)[slot]
+	s := &c.table(db).slots[slot]
 	return Tally{int64(s.keys.Load()), int64(s.expires.Load()), s.bytes.Load()}
 }
 
 // Prefetch says that the counts of a database in a slot may change soon.
 func (c *Counts) Prefetch(slot object.Slot, db uint8) {
 	if int(db) < len(c.tables) {
-		prefetch.Of(&c.table(db)[slot])
+		prefetch.Of(&c.table(db).slots[slot])
 	}
 }
 
@@ -88,10 +91,13 @@ func (c *Counts) Add(slot object.Slot, db uint8, t Tally) {
 	if t == (Tally{}) {
 		return
 	}
-	s := c.toChange(slot, db)
+	table := c.toChange(db)
+	s := &table.slots[slot]
 	if t.Keys != 0 {
 		c.keys[db].Add(t.Keys)
-		s.keys.Add(int32(t.Keys))
+		if keys := s.keys.Add(int32(t.Keys)); keys == 0 || keys == int32(t.Keys) {
+			table.used.mark(slot, slot+1, keys != 0)
+		}
 	}
 	if t.Expires != 0 {
 		c.expires[db].Add(t.Expires)
@@ -107,7 +113,9 @@ func (c *Counts) Add(slot object.Slot, db uint8, t Tally) {
 func (c *Counts) Set(slot object.Slot, db uint8, t Tally) { c.Add(slot, db, t.Minus(c.In(slot, db))) }
 
 // Digest returns the sum of the key hashes of a database in a slot.
-func (c *Counts) Digest(slot object.Slot, db uint8) uint64 { return c.table(db)[slot].digest.Load() }
+func (c *Counts) Digest(slot object.Slot, db uint8) uint64 {
+	return c.table(db).slots[slot].digest.Load()
+}
 
 // Replace sets the counts and the digest of a database in a slot. A census that follows the slot sees each change of the digest.
 func (c *Counts) Replace(slot object.Slot, db uint8, t Tally, digest uint64) {
@@ -124,11 +132,28 @@ func (c *Counts) Replace(slot object.Slot, db uint8, t Tally, digest uint64) {
 // SetDigest replaces the sum of the key hashes of a database in a slot.
 func (c *Counts) SetDigest(slot object.Slot, db uint8, digest uint64) {
 	if c.Digest(slot, db) != digest {
-		c.toChange(slot, db).digest.Store(digest)
+		c.toChange(db).slots[slot].digest.Store(digest)
 	}
 }
 
-func (c *Counts) stateOf(db uint8, s slotRange) state { return sumOf(c.table(db)[s.first:s.end]) }
+func (c *Counts) stateOf(db uint8, s slotRange) state {
+	t := c.table(db)
+	return sumOf(t.slots[t.used.first(s):s.end])
+}
+
+// nextUsed returns the first of some slots that has keys or deferred writes; their end if there is none. A write is counted before it
+// ceases to be deferred, so the deferred writes are read first.
+func (c *Counts) nextUsed(db uint8, in slotRange) uint64 {
+	for in.first < in.end {
+		word := slotRange{in.first, min(in.end, in.first-in.first%slotsPerWord+slotsPerWord)}
+		deferred := c.Deferred.slots.first(word)
+		if slot := c.table(db).used.first(slotRange{word.first, deferred}); slot < word.end {
+			return slot
+		}
+		in.first = word.end
+	}
+	return in.end
+}
 
 func sumOf(slots []slotCounts) (sum state) {
 	for i := range slots {

@@ -23,7 +23,7 @@ const (
 // stored before it began. Deferred is safe for concurrent use, and its zero value has no writes.
 type Deferred struct {
 	rows  atomic.Int64
-	slots [object.SlotCount / 64]atomic.Uint64 // a bit for each slot that may have such writes
+	slots slotSet // that may have such writes
 
 	mu           sync.Mutex
 	begun, ended ticket        // of the latest round, and of the latest complete round
@@ -41,21 +41,10 @@ func (d *Deferred) Rows() int64 { return d.rows.Load() }
 func (d *Deferred) Add(rows int64) { d.rows.Add(rows) }
 
 // InSlot reports whether a slot may have deferred writes.
-func (d *Deferred) InSlot(slot object.Slot) bool { return d.slots[slot/64].Load()>>(slot%64)&1 != 0 }
+func (d *Deferred) InSlot(slot object.Slot) bool { return d.slots.has(slot) }
 
 // Mark sets the result of InSlot for the slots from first up to end, which is excluded.
-func (d *Deferred) Mark(first, end object.Slot, some bool) {
-	for slot := first; slot < end; {
-		n := min(end-slot, 64-slot%64)
-		bits := (uint64(1)<<n - 1) << (slot % 64)
-		if some {
-			d.slots[slot/64].Or(bits)
-		} else {
-			d.slots[slot/64].And(^bits)
-		}
-		slot += n
-	}
-}
+func (d *Deferred) Mark(first, end object.Slot, some bool) { d.slots.mark(first, end, some) }
 
 // Round runs a round. settle reports whether it has settled all writes. Rounds must not overlap.
 func (d *Deferred) Round(settle func() (complete bool)) {

@@ -169,7 +169,7 @@ func (k *Keyspace) nodes(r view, scope Scope) []object.NodeID {
 // ownSlotSizes yields the slots with keys of which this node is the primary, and their number of keys.
 func (k *Keyspace) ownSlotSizes(r view, db uint8) iter.Seq2[uint64, int64] {
 	return func(yield func(uint64, int64) bool) {
-		counts, size := k.o.Counts.table(db), uint64(r.SlotsPerPartition())
+		counts, size := &k.o.Counts.table(db).slots, uint64(r.SlotsPerPartition())
 		for first := uint64(0); first < object.SlotCount; first += size {
 			if r.server(Own, k.o.ID, first) != k.o.ID {
 				continue

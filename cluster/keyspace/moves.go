@@ -54,7 +54,7 @@ func (m moves) has(v view, slot uint64) bool { return m[v.PartitionOf(ring.Slot(
 
 // include reports whether all wanted partitions have moved.
 func (m moves) include(v view, wanted func(slot uint64) bool) bool {
-	for slot := uint64(0); slot < object.SlotCount; slot = v.partitionEnd(slot) {
+	for slot := uint64(0); slot < object.SlotCount; slot = partitionEnd(v.Ring, slot) {
 		if !m.has(v, slot) && wanted(slot) {
 			return false
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/codec"
@@ -20,9 +21,9 @@ type extent struct {
 }
 
 // stepEnd returns the end of the step that begins at a slot. A step lies in one partition, and either inside or outside a gap.
-func (x extent) stepEnd(v view, slot uint64) uint64 {
+func (x *extent) stepEnd(r *ring.Ring, slot uint64) uint64 {
 	_, edge := x.gaps.at(slot)
-	return min(v.partitionEnd(slot), edge, x.end)
+	return min(partitionEnd(r, slot), edge, x.end)
 }
 
 func (x extent) append(dst []byte) []byte {
@@ -63,9 +64,9 @@ const (
 
 // readPage reads this node's page. Expired keys are in it as TypeNone, since another replica may know that their expiry was removed.
 func (k *Keyspace) readPage(x extent, g guard) (*page, error) {
-	v, first := view{Ring: k.o.Ring()}, x.cursor>>object.HashBits
-	partitions := make([]uint64, 0, (max(x.end, first)-first)/uint64(v.SlotsPerPartition())+1)
-	for slot := first; slot < x.end; slot = x.stepEnd(v, slot) {
+	current, first := k.o.Ring(), x.cursor>>object.HashBits
+	partitions := make([]uint64, 0, (max(x.end, first)-first)/uint64(current.SlotsPerPartition())+1)
+	for slot := first; slot < x.end; slot = x.stepEnd(current, slot) {
 		if !x.gaps.has(slot) {
 			partitions = append(partitions, slot)
 		}

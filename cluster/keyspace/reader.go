@@ -130,7 +130,7 @@ func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 	v, covers := r.keys.view(), r.coverageOf(scope)
 	partitions := make([]slotRange, 0, v.Partitions())
 	for first, size := uint64(0), uint64(v.SlotsPerPartition()); first < object.SlotCount; first += size {
-		if covers(v, first) {
+		if covers.has(&v, first) {
 			partitions = append(partitions, slotRange{first, first + size})
 		}
 	}

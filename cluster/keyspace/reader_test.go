@@ -93,6 +93,26 @@ func TestReplicaThatIsBehind(t *testing.T) {
 	}
 }
 
+// Replicas that agree need one question. The third node is asked only in place of a node that does not answer.
+func TestThreeNodesAskOnePeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := newNodes(t, 3)
+		all.store("a", 50, true, spread)
+		var questions [3]int
+		for i, n := range all {
+			n.asked = func() { questions[i]++ }
+		}
+		for _, want := range [][3]int{{0, 2, 0}, {0, 2, 2}} {
+			wantSize(t, all[0].atQuorum(new(client)), 50)
+			wantKeys(t, all[0].atQuorum(new(client)), 100, 50)
+			if questions != want {
+				t.Errorf("the nodes got %v questions, want %v", questions, want)
+			}
+			all[1].unreachable = true
+		}
+	})
+}
+
 // After a rolling restart all replicas can have the same wrong count.
 func TestEqualCountsOfDifferentKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

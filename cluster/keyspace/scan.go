@@ -60,13 +60,11 @@ func (s *scan) nextToRead(in slotRange) uint64 {
 
 // nextWithKeys returns the first of some slots that may have keys; their end if there is none.
 func (s *scan) nextWithKeys(in slotRange) uint64 {
-	counts, slot := s.o.Counts, in.first
+	counts := s.o.Counts
 	if !counts.Complete() {
-		return slot
+		return in.first
 	}
-	for table := counts.table(s.db); slot < in.end && !counts.Deferred.InSlot(object.Slot(slot)) && table[slot].keys.Load() == 0; {
-		slot++
-	}
+	slot := counts.nextUsed(s.db, in)
 	switch {
 	case !counts.Complete(): // a recount has begun meanwhile
 		return in.first
@@ -79,7 +77,7 @@ func (s *scan) nextWithKeys(in slotRange) uint64 {
 	return in.first
 }
 
-func (s *scan) counted(slot uint64) int { return int(s.o.Counts.table(s.db)[slot].keys.Load()) }
+func (s *scan) counted(slot uint64) int { return int(s.o.Counts.table(s.db).slots[slot].keys.Load()) }
 
 // local scans the keys that this node stores from cursor on, up to slot end, which is excluded. next is 0 only behind the last slot.
 func (s *scan) local(cursor, end uint64) (next uint64, err error) {
@@ -106,7 +104,7 @@ const maxRunSlots = 32
 // runEnd returns the end of the slots that are read together with a first slot. They lie in one partition. The run is no longer than the page is
 // likely to need, because the store sorts the recent writes of all its slots.
 func (s *scan) runEnd(first, end uint64) uint64 {
-	end = min(end, first+maxRunSlots, view{Ring: s.o.Ring()}.partitionEnd(first))
+	end = min(end, first+maxRunSlots, partitionEnd(s.o.Ring(), first))
 	last, keys := first, s.counted(first)
 	for keys < s.left {
 		slot := s.nextToRead(slotRange{last + 1, end})

@@ -31,13 +31,16 @@ func (k *Keyspace) CoversFor(m ClientMap, scope Scope) func(object.Slot) bool {
 // coverageOf returns the coverage of a scope, which follows the view. Nodes with the same ClientMap cover each slot once.
 func (r Reader) coverageOf(scope Scope) coverage {
 	self, m := r.keys.o.ID, r.clientMap()
+	if scope == All || m.Plain {
+		return nil
+	}
 	standsIn := func(id ring.NodeID) bool { return slices.Contains(m.StandIns, object.NodeID(id)) }
 	return func(v view, slot uint64) bool {
 		node := v.server(scope, self, slot)
-		if scope != All && slices.Contains(m.Missing, node) {
+		if slices.Contains(m.Missing, node) {
 			node = cmp.Or(v.first(slot, standsIn), node)
 		}
-		return m.Plain || node == self
+		return node == self
 	}
 }
 

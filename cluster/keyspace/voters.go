@@ -44,14 +44,13 @@ func newElectorate(r Reader, v view) *electorate {
 }
 
 // partitionEnd returns the slot behind the partition of a slot.
-func (v view) partitionEnd(slot uint64) uint64 {
-	size := uint64(v.SlotsPerPartition())
-	return slot - slot%size + size
+func partitionEnd(r *ring.Ring, slot uint64) uint64 {
+	return (slot | uint64(r.SlotsPerPartition()-1)) + 1 // the size divides the number of slots, so it is a power of two
 }
 
-// owns reports whether a node is on the preference list of a slot.
-func (v view) owns(node object.NodeID, slot uint64) bool {
-	return slices.Contains(v.Lookup(ring.Slot(slot)), ring.NodeID(node))
+// indexOf returns the index of a node in the ring's members; -1 if it is no member.
+func (v view) indexOf(id ring.NodeID) int {
+	return slices.IndexFunc(v.Members(), func(m ring.Node) bool { return m.ID == id })
 }
 
 // of returns the voters of a slot, or a *quorum.LevelError.
@@ -76,13 +75,18 @@ func (e *electorate) of(slot uint64) (*voters, error) {
 		if slices.Contains(e.sick, id) {
 			v.sick |= 1 << i
 		}
+		v.members, v.lastFirst = append(v.members, e.indexOf(id)), append(v.lastFirst, i)
 	}
+	own, n := e.indexOf(ring.NodeID(e.self)), len(e.Members())
+	slices.SortFunc(v.lastFirst, func(a, b int) int { return (v.members[b]-own+n)%n - (v.members[a]-own+n)%n })
 	v.self = v.bit(e.self)
 	for s := range replicaSet(min(1<<len(v.ids), knownSets)) {
 		if v.wins(s) {
 			v.winners |= 1 << s
 		}
 	}
+	v.usual = v.eligible(0)
+	v.least = v.fewest(v.usual)
 	e.known.byPartition[p].Store(v)
 	return v, nil
 }
@@ -100,10 +104,14 @@ const knownSets = 64
 // voters are the replicas of one partition. They are immutable.
 type voters struct {
 	ids        []ring.NodeID // the preference list
+	members    []int         // the index of each id in the ring's members
+	lastFirst  []int         // the positions on the list, in the order in which fewest leaves them out
 	self, sick replicaSet
 	reachable  replicaSet   // and counted by the level
 	empty      quorum.Tally // has no answers; only its copies count
 	winners    uint64       // a bit for each of the knownSets that meets the level
+
+	usual, least replicaSet // the results of wanted while no replica has failed
 }
 
 // bit returns the set of one node, which is empty if the node is no replica.
@@ -145,14 +153,28 @@ func (v *voters) eligible(failed replicaSet) replicaSet {
 	return s
 }
 
-// fewest returns as few of some replicas as the level needs. Like a read, it takes this node and then follows the preference list.
+// fewest returns as few of some replicas as the level needs. It takes this node, and then the members that follow this node. All partitions
+// thus prefer the same nodes, and a command asks few nodes.
 func (v *voters) fewest(s replicaSet) replicaSet {
-	for i := len(v.ids) - 1; i >= 0; i-- {
+	for _, i := range v.lastFirst {
 		if !v.self.has(i) && v.enough(s&^(1<<i)) {
 			s &^= 1 << i
 		}
 	}
 	return s
+}
+
+// wanted returns the replicas to ask: all eligible replicas if wide is set, and otherwise the fewest.
+func (v *voters) wanted(failed replicaSet, wide bool) replicaSet {
+	all, least := v.usual, v.least
+	if failed != 0 {
+		all = v.eligible(failed)
+		least = v.fewest(all)
+	}
+	if wide {
+		return all
+	}
+	return least
 }
 
 // failure returns why the level cannot be met without the failed replicas; nil if it can. causes are their errors.

@@ -104,10 +104,10 @@ func (w *walk) next() uint64 {
 }
 
 func (w *walk) inScope(slot uint64) bool {
-	return !w.rest.gaps.has(slot) && w.covers(w.electorate.view, slot)
+	return !w.rest.gaps.has(slot) && w.covers.has(&w.electorate.view, slot)
 }
 
-func (w *walk) stepEnd(slot uint64) uint64 { return w.rest.stepEnd(w.electorate.view, slot) }
+func (w *walk) stepEnd(slot uint64) uint64 { return w.rest.stepEnd(w.electorate.Ring, slot) }
 
 // run returns the living keys from the cursor on, and moves the cursor behind them.
 func (w *walk) run() ([]*Listed, error) {
@@ -164,14 +164,6 @@ func (w *walk) pageOf(node object.NodeID) *page {
 	return nil
 }
 
-// wanted returns the replicas to ask.
-func (w *walk) wanted(v *voters, failed replicaSet) replicaSet {
-	if w.wide {
-		return v.eligible(failed)
-	}
-	return v.fewest(v.eligible(failed))
-}
-
 // gather fetches pages at the cursor until they meet the level.
 func (w *walk) gather() (*comparison, error) {
 	v, err := w.electorate.of(w.slot())
@@ -183,7 +175,7 @@ func (w *walk) gather() (*comparison, error) {
 		if err != nil {
 			return nil, err
 		}
-		missing := w.wanted(v, failed) &^ present
+		missing := v.wanted(failed, w.wide) &^ present
 		if v.enough(present) && (missing == 0 || w.impatient) {
 			return w.compare(v, present), nil
 		}
@@ -217,7 +209,7 @@ func (w *walk) answers(v *voters) (present, failed replicaSet, err error) {
 			failed, causes = failed|1<<i, append(causes, p.err)
 		}
 	}
-	return present & v.eligible(failed), failed, v.failure(failed, causes)
+	return present & v.wanted(failed, true), failed, v.failure(failed, causes)
 }
 
 // extentOf returns the next page to ask of a node. It covers all steps that need the node, as far as the command is likely to get.
@@ -239,10 +231,14 @@ func (w *walk) extentOf(node object.NodeID) extent {
 		if inScope {
 			listed += size
 		}
-		if e.owns(e.self, s.first) {
+		v, err := e.of(s.first)
+		if err != nil {
+			continue // gather returns the error at that slot
+		}
+		if v.self != 0 {
 			own.keys, own.slots = own.keys+o.Counts.stateOf(x.db, s).keys, own.slots+size
 		}
-		if inScope && e.owns(node, s.first) && w.needs(node, s.first) {
+		if inScope && w.needs(node, v, s.first) {
 			x.gaps, x.end = x.gaps.with(slotRange{x.end, s.first}), s.end
 		}
 	}
@@ -259,18 +255,14 @@ type density struct {
 func (d density) keysIn(slots uint64) int64 { return d.keys * int64(slots) / int64(max(1, d.slots)) }
 
 // needs reports whether gather will want a node's page of a later slot, unless more replicas differ or fail.
-func (w *walk) needs(node object.NodeID, slot uint64) bool {
-	v, err := w.electorate.of(slot)
-	if err != nil {
-		return false // gather returns the error at that slot
-	}
+func (w *walk) needs(node object.NodeID, v *voters, slot uint64) bool {
 	var failed replicaSet
-	for i, id := range v.ids {
-		if p := w.pages.of(object.NodeID(id)); p != nil && p.err != nil && p.last >= cursorAt(slot) {
-			failed |= 1 << i
+	for _, p := range *w.pages {
+		if p.err != nil && p.last >= cursorAt(slot) {
+			failed |= v.bit(p.node)
 		}
 	}
-	return w.wanted(v, failed)&v.bit(node) != 0
+	return v.wanted(failed, w.wide)&v.bit(node) != 0
 }
 
 // ask asks another node for its page at the cursor.
