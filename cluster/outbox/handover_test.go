@@ -51,6 +51,20 @@ func TestOwnersDeliverInTurn(t *testing.T) {
 	b.wantDelivery(7)
 }
 
+// The driver polls quickly only while the relay is at a barrier.
+func TestRelayReportsItsBarrier(t *testing.T) {
+	a, b := newReplicas(t)
+	a.write(1, b)
+	b.write(2, a)
+	b.wantDelivery()
+	held := b.relay.AtBarrier()
+	a.wantDelivery(1)
+	b.wantDelivery(2)
+	if !held || a.relay.AtBarrier() || b.relay.AtBarrier() {
+		t.Errorf("b was at a barrier: %v. Afterwards a: %v, b: %v", held, a.relay.AtBarrier(), b.relay.AtBarrier())
+	}
+}
+
 // A new primary can commit an entry of the former primary before that node stores it.
 func TestBarrierOutlastsAnOwnerThatLacksItsRecord(t *testing.T) {
 	a, b := newReplicas(t)

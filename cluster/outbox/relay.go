@@ -49,7 +49,11 @@ type Relay struct {
 	Limits  Limits
 
 	doubts map[object.NodeID]object.HLC // of CheckSpares: since when an owner has failed to account for a record
+	held   object.HLC                   // of DeliverOwn: the latest result of heldFrom
 }
+
+// AtBarrier reports whether the latest DeliverOwn has met a barrier. Only the caller of DeliverOwn may call it.
+func (r *Relay) AtBarrier() bool { return r.held != 0 && r.held != never }
 
 // Load counts the records of earlier lives.
 func (r *Relay) Load() error {
@@ -96,10 +100,10 @@ func (r *Relay) DeliverOwn() (more bool, err error) {
 		return false, err
 	}
 	var due, doubted []int
-	held := r.heldFrom(p)
+	r.held = r.heldFrom(p)
 	now := r.Host.Now()
 	for i, record := range p.records {
-		if record.HLC >= held {
+		if record.HLC >= r.held {
 			break
 		}
 		progress, delivered := s.inspect(record.ID)

@@ -56,6 +56,9 @@ const (
 	patience = 5 * time.Second
 	// retryPause follows a failure, and a pass over the orphans.
 	retryPause = time.Second
+	// barrierPause is the least pause at a barrier. Two primaries can take turns every few milliseconds, and their relays must pass a
+	// barrier for each turn before their patience ends.
+	barrierPause = 2 * time.Millisecond
 	// logPause is the least time between two warnings of a relay.
 	logPause = time.Minute
 )
@@ -80,14 +83,29 @@ func (r *runner) run(ctx context.Context) {
 		}
 	}
 	var loops sync.WaitGroup
-	loops.Go(func() { r.repeat(ctx, r.ownPause, r.relay.DeliverOwn) })
-	loops.Go(func() { r.repeat(ctx, r.sparePause, r.relay.CheckSpares) })
-	loops.Go(func() { r.repeat(ctx, retryPause, r.relay.DeliverOrphans) })
+	loops.Go(func() { r.repeat(ctx, r.ownPace, r.relay.DeliverOwn) })
+	loops.Go(func() { r.repeat(ctx, every(r.sparePause), r.relay.CheckSpares) })
+	loops.Go(func() { r.repeat(ctx, every(retryPause), r.relay.DeliverOrphans) })
 	loops.Wait()
 }
 
+// pace returns the pause after a step that has taken some time.
+type pace func(took time.Duration) time.Duration
+
+func every(interval time.Duration) pace {
+	return func(took time.Duration) time.Duration { return interval - took }
+}
+
+// ownPace is the pace of DeliverOwn. At a barrier it polls, for at most half of the time.
+func (r *runner) ownPace(took time.Duration) time.Duration {
+	if r.relay.AtBarrier() {
+		return min(r.ownPause-took, max(barrierPause, took))
+	}
+	return r.ownPause - took
+}
+
 // repeat runs a step of the relay while its section has records.
-func (r *runner) repeat(ctx context.Context, pause time.Duration, step func() (more bool, err error)) {
+func (r *runner) repeat(ctx context.Context, pause pace, step func() (more bool, err error)) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		switch more, err := step(); {
@@ -95,7 +113,7 @@ func (r *runner) repeat(ctx context.Context, pause time.Duration, step func() (m
 			r.fail(err)
 			_ = stdx.Sleep(ctx, retryPause)
 		case !more:
-			_ = stdx.Sleep(ctx, pause-time.Since(began))
+			_ = stdx.Sleep(ctx, pause(time.Since(began)))
 			r.awaitRecords(ctx)
 		}
 	}
