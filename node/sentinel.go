@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/node/peerclients"
 	"github.com/rondokv/rondo/node/reach"
 	"github.com/rondokv/rondo/node/sentinel"
 	"github.com/rondokv/rondo/node/sentinel/choice"
@@ -26,7 +27,7 @@ const defaultMaster = "mymaster"
 // sentinelRole is the node as a Sentinel. The zero value is a node that is no Sentinel.
 type sentinelRole struct {
 	directory *sentinel.Directory
-	peers     *sentinel.Peers
+	peers     *peerclients.Peers
 	running   *sentinel.Sentinel
 	self      choice.Node
 	name      string // of the master
@@ -42,7 +43,7 @@ func (r *sentinelRole) prepare(cfg conf.Config, n *Node) func(*ask.Exchange) {
 	r.directory = sentinel.NewDirectory(id, inc)
 	return func(e *ask.Exchange) {
 		r.directory.Attach(e)
-		r.peers = sentinel.NewPeers(e, n.serving.Load, n.log)
+		r.peers = peerclients.New(e, n.serving.Load, n.log)
 	}
 }
 

@@ -1,4 +1,4 @@
-package sentinel
+package peerclients
 
 import (
 	"encoding/json"
@@ -23,9 +23,14 @@ const (
 	overloadPause = 10 * time.Millisecond
 )
 
-// Peers makes the data ports of all nodes look like one server to CLIENT LIST, CLIENT KILL and CLIENT UNBLOCK. Any goroutine may use it.
+// asker sends a question to another node, and waits for the answer. *ask.Exchange implements it.
+type asker interface {
+	Ask(to object.NodeID, q ask.Question, body []byte, timeout time.Duration) ([]byte, error)
+}
+
+// Peers asks the other nodes about their clients. Any goroutine may use it.
 type Peers struct {
-	asker     Asker
+	asker     asker
 	reachable func() []object.NodeID
 	log       *slog.Logger
 
@@ -33,8 +38,8 @@ type Peers struct {
 	slots map[object.NodeID]chan struct{} // one element for each question under way
 }
 
-// NewPeers returns the peers of a node, and answers their questions. serving returns nil while the node starts.
-func NewPeers(e *ask.Exchange, serving func() *server.Server, log *slog.Logger) *Peers {
+// New returns the peers of a node, and answers their questions. serving returns nil while the node starts.
+func New(e *ask.Exchange, serving func() *server.Server, log *slog.Logger) *Peers {
 	e.Handle(ask.Clients, func(_ object.NodeID, body []byte) ([]byte, error) { return answerPeer(serving(), body) })
 	return &Peers{asker: e, reachable: e.Peers, log: log}
 }

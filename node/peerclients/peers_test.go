@@ -1,4 +1,4 @@
-package sentinel
+package peerclients
 
 import (
 	"encoding/json"
