@@ -38,6 +38,7 @@ import (
 	"github.com/rondokv/rondo/engine/damage"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/node/eraser"
+	"github.com/rondokv/rondo/node/peerclients"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/routing/topology"
@@ -98,28 +99,29 @@ type Node struct {
 	state    *member.State // nil: the node is alone, and no node can join it
 	members  *membership   // nil: the same, or there is no ring yet
 	// connected is members once it has links. The admin pages use it, which are served before the node is complete.
-	connected atomic.Pointer[member.Membership]
-	scripts   *script.Engine // runs the scripts of all clients
-	catalog   *catalog.Catalog
-	meter     *usage.Meter
-	conflicts *conflict.Monitor
-	api       *adminhttp.API
-	backups   *backuprunner.Runner
-	restorer  *restorer.Restorer
-	console   *console.Console
-	events    server.KeyEvents
-	peerCerts *credentials // nil: links have no TLS
-	expiry    *expiryWatch
-	reload    func() (conf.Config, error)
-	publisher editPublisher
-	disks     disks
-	eraser    *eraser.Eraser // nil without a tier
-	sentinel  sentinelRole
-	outbox    outboxRole
-	schedule  scheduleRole
-	probe     quorumProbe
-	watch     sync.WaitGroup
-	unwatch   context.CancelFunc
+	connected   atomic.Pointer[member.Membership]
+	scripts     *script.Engine // runs the scripts of all clients
+	catalog     *catalog.Catalog
+	meter       *usage.Meter
+	conflicts   *conflict.Monitor
+	api         *adminhttp.API
+	backups     *backuprunner.Runner
+	restorer    *restorer.Restorer
+	console     *console.Console
+	events      server.KeyEvents
+	peerCerts   *credentials // nil: links have no TLS
+	expiry      *expiryWatch
+	reload      func() (conf.Config, error)
+	publisher   editPublisher
+	disks       disks
+	eraser      *eraser.Eraser // nil without a tier
+	sentinel    sentinelRole
+	peerClients *peerclients.Peers
+	outbox      outboxRole
+	schedule    scheduleRole
+	probe       quorumProbe
+	watch       sync.WaitGroup
+	unwatch     context.CancelFunc
 }
 
 // Start connects the store, the node and package server, and waits for a ring if there is none yet. If a later step fails, it
@@ -382,7 +384,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		ReadRange:         n.store.ReadRange,
 		Writable:          n.store.Writable,
 		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
-		Questions:         n.sentinel.prepare(cfg, n),
+		Questions:         n.questions(cfg),
 	}
 	n.host.Core(&o)
 	if err := n.outbox.prepare(cfg, n, &o); err != nil {
@@ -498,4 +500,13 @@ func (n *Node) Info() Info {
 		i.Ring = n.members.View().Document
 	}
 	return i
+}
+
+// questions returns cluster.Options.Questions.
+func (n *Node) questions(cfg conf.Config) func(*ask.Exchange) {
+	attachSentinel := n.sentinel.prepare(cfg, n)
+	return func(e *ask.Exchange) {
+		attachSentinel(e)
+		n.peerClients = peerclients.New(e, n.serving.Load, n.log)
+	}
 }

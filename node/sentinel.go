@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/node/peerclients"
 	"github.com/rondokv/rondo/node/reach"
 	"github.com/rondokv/rondo/node/sentinel"
 	"github.com/rondokv/rondo/node/sentinel/choice"
@@ -27,24 +26,20 @@ const defaultMaster = "mymaster"
 // sentinelRole is the node as a Sentinel. The zero value is a node that is no Sentinel.
 type sentinelRole struct {
 	directory *sentinel.Directory
-	peers     *peerclients.Peers
 	running   *sentinel.Sentinel
 	self      choice.Node
 	name      string // of the master
 	address   string // of the Sentinel port, as it is announced
 }
 
-// prepare makes the directory, and returns cluster.Options.Questions.
+// prepare makes the directory, and returns the function that attaches it to the other nodes.
 func (r *sentinelRole) prepare(cfg conf.Config, n *Node) func(*ask.Exchange) {
 	if !cfg.IsSentinel() {
-		return nil
+		return func(*ask.Exchange) {}
 	}
 	id, inc, _ := n.store.Identity()
 	r.directory = sentinel.NewDirectory(id, inc)
-	return func(e *ask.Exchange) {
-		r.directory.Attach(e)
-		r.peers = peerclients.New(e, n.serving.Load, n.log)
-	}
+	return r.directory.Attach
 }
 
 // connect chooses the announced addresses, and gives the server the data port and the replica port.
@@ -58,9 +53,6 @@ func (r *sentinelRole) connect(cfg conf.Config, ln listeners, n *Node, o *server
 	id, _, _ := n.store.Identity()
 	r.self = choice.Node{ID: id, Sentinel: r.address, Data: data}
 	ln.sentinelData.Isolated, ln.sentinelData.Directory, ln.sentinelData.Own, o.Tracked = n.isolated, r.directory, data, ln.sentinelData
-	if n.members != nil {
-		o.AskPeers = r.peers.Ask
-	}
 	if p := ln.sentinelReplica; p != nil {
 		r.self.Replica = announced{bound: addr(ln.sentinelData), as: data}.sibling(addr(p), cfg.SentinelReplicaAdvertise)
 		p.Isolated, p.Directory, p.Own, o.Replica = n.isolated, r.directory, data, p

@@ -120,7 +120,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
 		o.Topology, o.Links, o.RoundTrip = n.members, n.members.clientLinks, n.members.roundTrip
-		o.ReplicationInfo = n.members.replicationInfo
+		o.ReplicationInfo, o.AskPeers = n.members.replicationInfo, n.peerClients.Ask
 	}
 	n.sentinel.connect(cfg, ln, n, &o)
 	if cfg.RecoverAccess {

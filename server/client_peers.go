@@ -11,11 +11,13 @@ import (
 // clientPageBytes ends a page of another node's CLIENT LIST, so that a long list does not hold up the link to that node.
 const clientPageBytes = 256 << 10
 
-// ClientQuery is a CLIENT LIST, CLIENT KILL or CLIENT UNBLOCK that a client of Options.Tracked has sent to another node. That node has
+// ClientQuery is a CLIENT LIST, CLIENT KILL or CLIENT UNBLOCK that a client has sent to another node. That node has
 // checked the user's rights. The JSON is on the wire.
 type ClientQuery struct {
 	Args  [][]byte `json:"args"`            // the whole command
 	After int64    `json:"after,omitempty"` // ClientAnswer.Next of the previous page
+	// AllPorts makes a CLIENT KILL cover all clients, and not only the clients of Options.Tracked.
+	AllPorts bool `json:"all_ports,omitempty"`
 }
 
 // ClientAnswer is the result of a ClientQuery. The JSON is on the wire.
@@ -39,7 +41,15 @@ func (c Clients) askPeers(s *session, args [][]byte) ClientAnswer {
 	return c.srv.opt.AskPeers(ClientQuery{Args: args})
 }
 
-// Answer runs a query on the clients of Options.Tracked. The error is the resp.Error of a malformed command.
+// killAtPeers is askPeers for CLIENT KILL. A user belongs to the whole cluster, so outside the cluster port that filter covers every node.
+func (c Clients) killAtPeers(s *session, f *clientFilter, args [][]byte) int64 {
+	if f.tests["user"] == nil || s.port != plainMode || c.srv.opt.AskPeers == nil {
+		return c.askPeers(s, args).Count
+	}
+	return c.srv.opt.AskPeers(ClientQuery{Args: args, AllPorts: true}).Count
+}
+
+// Answer runs a query on the clients that it covers. The error is the resp.Error of a malformed command.
 func (c Clients) Answer(q ClientQuery) (ClientAnswer, error) {
 	if len(q.Args) < 2 {
 		return ClientAnswer{}, resp.ErrSyntax
@@ -51,7 +61,7 @@ func (c Clients) Answer(q ClientQuery) (ClientAnswer, error) {
 	case "list":
 		a, bad = c.list(parser, q)
 	case "kill":
-		a.Count, bad = c.kill(parser, q.Args)
+		a.Count, bad = c.kill(parser, q)
 	case "unblock":
 		a.Count, bad = c.unblock(q.Args)
 	default:
@@ -84,14 +94,14 @@ func (c Clients) list(p filterParser, q ClientQuery) (a ClientAnswer, bad resp.E
 	return a, ""
 }
 
-func (c Clients) kill(p filterParser, args [][]byte) (killed int64, bad resp.Error) {
-	f, bad := p.parseKill(args)
+func (c Clients) kill(p filterParser, q ClientQuery) (killed int64, bad resp.Error) {
+	f, bad := p.parseKill(q.Args)
 	if bad != "" {
 		return 0, bad
 	}
 	for _, o := range c.srv.sessions.shown() {
 		info := o.describe()
-		if o.shared && f.matches(&info, 0) {
+		if (o.shared || q.AllPorts) && f.matches(&info, 0) {
 			o.kill()
 			killed++
 		}

@@ -112,6 +112,26 @@ func TestClientCommandsReachTheTrackedPortsOfPeers(t *testing.T) {
 	})
 }
 
+func TestKillOfAUserReachesAllPortsOfPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		far := newSharingServer(t, nil)
+		near := newSharingServer(t, far)
+		for _, r := range []*sharingServer{near, far} {
+			r.DialForward().Want("OK", "ACL", "SETUSER", "batch", "on", "nopass", "+@all")
+		}
+		other, batch := far.DialForward(), []*servertest.Client{near.DialCluster(), far.DialForward(), far.DialCluster(), far.Dial(far.data)}
+		for _, c := range batch {
+			c.Want("OK", "AUTH", "batch", "any")
+		}
+		near.DialCluster().Want(":1", "CLIENT", "KILL", "USER", "batch") // a cluster client asks each node
+		near.DialForward().Want(":3", "CLIENT", "KILL", "USER", "batch")
+		for _, c := range batch {
+			c.WantEnd()
+		}
+		other.Want("PONG", "PING")
+	})
+}
+
 func TestLongClientListOfAPeerHasPages(t *testing.T) {
 	far := newSharingServer(t, nil)
 	near := newSharingServer(t, far)
