@@ -8,7 +8,7 @@ package resp
 var fromRondo = []Command{
 	{
 		Name: "at", Arity: -3,
-		Flags:    Write | NoScript | NoMulti,
+		Flags:    Write | NoScript,
 		FirstKey: 3, LastKey: 3, Step: 1,
 		Categories: CatSlow | CatConnection,
 		KeySpecs: []KeySpec{{

@@ -86,12 +86,25 @@ func (b *blocking) answer() {
 func servePop(b blocking) {
 	if pop := (blockingPop{blocking: b}); !pop.first() {
 		what := turn.For{Type: pop.awaited.Type, Local: b.s.exec.Local(pop.awaited.Keys, true)}
-		waiter := b.s.srv.node.Wait(pop.awaited.Keys, what, b.s.srv.opt.Layout.Slot)
+		waiter := pop.join(pop.awaited.Keys, what)
+		if waiter == nil {
+			return
+		}
 		defer waiter.End()
 		if tried := pop.wait(waiter, pop.retry); tried {
 			pop.deliver(pop.undoPop)
 		}
 	}
+}
+
+// join takes a place in the queue of each key. It returns nil if the places take too much memory, and the step then has its reply.
+func (b *blocking) join(keys []object.KeyRef, what turn.For) *cluster.Waiter {
+	s, size := b.s, int64(len(keys)*awaitedKeyBytes+awaitedNameCopies*command.SizeOf(b.args))
+	if !s.keep(size) {
+		b.t.Override(errTooMuchState.Value())
+		return nil
+	}
+	return s.srv.node.Wait(keys, what, s.srv.opt.Layout.Slot)
 }
 
 // first is the first try. It reports whether the step has its reply.

@@ -104,7 +104,7 @@ func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		s.disconnect(o)
 	}
 	if !isOldKill(args) || killed == 0 { // the old form means one connection, and another node may have a client at the same address
-		killed += ClientsOf(s.srv).askPeers(s, args).Count
+		killed += ClientsOf(s.srv).killAtPeers(s, &f, args)
 	}
 	return killReply(args, killed)
 }
@@ -292,7 +292,7 @@ func (s *session) memory() clientMemory {
 	}
 	m.output += s.out.box.QueuedBytes()
 	m.room = room - m.query
-	m.total = int64(unsafe.Sizeof(*s)+unsafe.Sizeof(*w)) + max(room, s.buffers.Held(quota.Request)) + m.multi + m.output
+	m.total = int64(unsafe.Sizeof(*s)+unsafe.Sizeof(*w)) + max(room, s.buffers.Held(quota.Request)) + s.buffers.Held(quota.State) + m.multi + m.output
 	return m
 }
 

@@ -162,6 +162,7 @@ func (s *session) settleMemory() {
 		s.closeAfterReply()
 	}
 	s.buffers.Set(quota.Transaction, s.tx.bytes)
+	s.keep(0)
 	if !s.tx.open {
 		s.buffers.EndBatch()
 	}

@@ -43,6 +43,10 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 			return errLongName.Value()
 		}
 	}
+	if !s.keep(sizeOfNames(args[1:], subscriptionBytes)) {
+		return errTooMuchState.Value()
+	}
+	defer s.countListening()
 	whole := s.seesWhole()
 	if t == pubsub.Shard {
 		slot := command.Slot(args[1])
@@ -86,6 +90,7 @@ func unsubscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.out.box.Open()
 	s.out.box.Hold()
 	reply := s.srv.hub.Unsubscribe(&s.out.box, push.TopicOf(c), args[1:])
+	s.countListening()
 	s.out.writePushes()
 	return reply
 }
@@ -101,6 +106,7 @@ func (s *session) stopListening() {
 	if s.out.box.IsOpen() {
 		s.out.box.Hold()
 		s.srv.hub.UnsubscribeAll(&s.out.box)
+		s.countListening()
 		s.out.writePushes()
 	}
 }

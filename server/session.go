@@ -78,6 +78,8 @@ type session struct {
 	router  redirect.Router
 	sync    export.Request // of REPLCONF
 
+	listenBytes int64 // see countListening
+
 	fetchedMap  uint64 // the version of the last slot map that this connection has asked for
 	ledgerEntry oldmap.Connection
 	visited     bool                            // the ledger has recorded the first command on keys

@@ -69,7 +69,10 @@ func (b *blockingRead) serve() {
 		return
 	}
 	what := turn.For{Type: object.TypeStream, Grouped: b.read.Grouped, Group: b.read.Queue(), Local: s.exec.Local(keys, b.e.write)}
-	waiter := s.srv.node.Wait(keys, what, s.srv.opt.Layout.Slot)
+	waiter := b.join(keys, what)
+	if waiter == nil {
+		return
+	}
 	defer waiter.End()
 	if b.wide && b.firstWide(waiter) {
 		return

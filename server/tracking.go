@@ -23,6 +23,7 @@ func clientTracking(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	s.exec.Tracking = next
 	s.shownTracking.Store(next)
+	s.countListening()
 	next.Begin(s.pipe.used) // the rest of a transaction may read keys
 	return resp.OK()
 }
@@ -59,6 +60,7 @@ func (s *session) stopTracking() {
 	s.exec.Tracking.Disable()
 	s.exec.Tracking = nil
 	s.shownTracking.Store(nil)
+	s.countListening()
 }
 
 func clientCaching(s *session, _ *resp.Command, args [][]byte) resp.Value {

@@ -1,11 +1,13 @@
 package server
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
@@ -31,11 +33,13 @@ type multiState struct {
 	alone  bool  // the node was standalone at MULTI, so the queue must not run slot by slot
 	db     uint8 // of the next command, once those of the queue have run
 	queue  []queued
-	bytes  int64 // of the queued commands and watched keys
+	levels map[int]quorum.Choice // of the queued commands with AT, by their index
+	bytes  int64                 // of the queued commands
 
-	watched []command.Watched
-	slot    object.Slot // the slot of watched, unless wide is set
-	wide    bool        // the watched keys are in several slots
+	watched    []command.Watched
+	watchBytes int64       // of watched
+	slot       object.Slot // the slot of watched, unless wide is set
+	wide       bool        // the watched keys are in several slots
 }
 
 type queued struct {
@@ -58,6 +62,17 @@ func (t *transaction) close() {
 	executor.Unwatch(t.watched)
 	t.multiState = multiState{}
 	t.publish()
+}
+
+// add appends a command to the queue. level is zero without AT.
+func (t *transaction) add(q queued, level quorum.Choice) {
+	if level.Level != 0 {
+		if t.levels == nil {
+			t.levels = make(map[int]quorum.Choice)
+		}
+		t.levels[len(t.queue)] = level
+	}
+	t.queue = append(t.queue, q)
 }
 
 // publish updates the figures that other goroutines read.
@@ -95,7 +110,7 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		s.selected(db)
 	}
 	if !s.tx.failed { // a transaction that will fail needs no queue
-		s.tx.queue = append(s.tx.queue, q)
+		s.tx.add(q, s.exec.Levels.Forced())
 		s.holdInTransaction(args)
 	}
 	t := s.pipe.push(nil, args, s.db)
@@ -130,8 +145,7 @@ func discardCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 
 func unwatchCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	executor.Unwatch(s.tx.watched)
-	s.tx.watched, s.tx.wide = nil, false
-	s.tx.publish()
+	s.tx.watched, s.tx.watchBytes, s.tx.wide = nil, 0, false
 	return resp.OK()
 }
 
@@ -139,11 +153,16 @@ func unwatchCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 // transaction.
 func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if s.tx.open {
+		s.holdInTransaction(args) // they share their buffer with the queued commands
 		return resp.ErrWatchInMulti.Value()
+	}
+	size := sizeOfNames(args[1:], watchBytes)
+	if !s.keep(size) {
+		return errTooMuchState.Value()
 	}
 	keys := make([]object.KeyRef, 0, len(args)-1)
 	for _, name := range args[1:] {
-		keys = append(keys, object.KeyRef{DB: s.db, Name: name})
+		keys = append(keys, object.KeyRef{DB: s.db, Name: bytes.Clone(name)}) // the name would keep its whole batch in memory
 	}
 	if bad := s.exec.Disputed(keys); bad != "" {
 		return bad.Value()
@@ -160,8 +179,8 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		return bad.Value()
 	}
 	s.tx.watched = append(s.tx.watched, watched...)
+	s.tx.watchBytes += size
 	s.tx.slot, s.tx.wide = slot, wide
-	s.holdInTransaction(args)
 	return resp.OK()
 }
 
@@ -174,8 +193,9 @@ func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 type execution struct {
 	s      *session
 	queue  []queued
-	tx     executor.Transaction // has the reply to each command
-	rights *rights.Rights       // that the queue was checked against
+	levels map[int]quorum.Choice // as in multiState
+	tx     executor.Transaction  // has the reply to each command
+	rights *rights.Rights        // that the queue was checked against
 
 	scripted bool // commands such as DBSIZE run as scripts, within the operation
 	lastCall int  // the index of the last command that callsByName; 0 if there is none
@@ -185,7 +205,7 @@ func execCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	if !s.tx.open {
 		return resp.ErrExecNoMulti.Value()
 	}
-	x := execution{s: s, queue: s.tx.queue}
+	x := execution{s: s, queue: s.tx.queue, levels: s.tx.levels}
 	watched, failed := s.tx.watched, s.tx.failed
 	maySplit := s.mode == plainMode && !s.tx.alone // clients of the cluster port or of a standalone node rely on all or nothing
 	s.tx.watched = nil                             // the watches last until the keys are compared
@@ -305,6 +325,9 @@ func (x *execution) plan(i int) resp.Error {
 		q = x.asScript(q)
 	}
 	bad := x.tx.Plan(i, s.formOf(q.e).invocation(s.mode, q.args, p.DB), s.scriptOptions())
+	if level, ok := x.levels[i]; ok {
+		x.tx.SetLevel(i, level)
+	}
 	if p.Op == nil && p.Keyless == nil && s.mode == clusterMode { // a Redis Cluster checks the slot before the arguments
 		if slot, keyed, _ := s.argsSlot(q.e, q.args); keyed {
 			x.tx.AddSlot(slot)
@@ -498,6 +521,11 @@ func (x *execution) runHandler(i int) {
 	q, r := x.queue[i], &x.tx.Plans[i].Reply
 	if r.IsError() { // the user may have lost the right to it
 		return
+	}
+	if level, ok := x.levels[i]; ok {
+		before := x.s.exec.Levels
+		x.s.exec.Levels.Force(level)
+		defer func() { x.s.exec.Levels = before }()
 	}
 	*r = q.e.run(x.s, q.e.cmd, q.args)
 	x.s.out.awaitSubscriptions()

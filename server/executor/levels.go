@@ -32,6 +32,7 @@ type Levels struct {
 	current   consistency.Levels // for keys without a rule
 	open      bool               // chosen lacks a level, so rules matter
 	local     bool               // some keys have a local level, regardless of Force
+	forced    quorum.Choice
 	policy    *Policy
 }
 
@@ -71,8 +72,14 @@ func (l *Levels) SetPolicy(p *Policy) {
 
 // Force overrides all levels, for AT. The caller restores a copy of l afterwards.
 func (l *Levels) Force(level quorum.Choice) {
-	l.current, l.open = consistency.Levels{Read: level, Write: level}, false
+	l.force(consistency.Levels{Read: level, Write: level})
+	l.forced = level
 }
+
+func (l *Levels) force(levels consistency.Levels) { l.current, l.open = levels, false }
+
+// Forced returns the level of Force; zero outside of AT.
+func (l *Levels) Forced() quorum.Choice { return l.forced }
 
 func (l *Levels) dependOnKeys() bool { return l.open && len(l.policy.Rules) > 0 }
 
@@ -98,10 +105,13 @@ func (l *Levels) forKeys(t *topology.Topology, keys []object.KeyRef, slot object
 	}
 	most := of(keys[0].Name)
 	for i := 1; i < len(keys); i++ {
-		next := of(keys[i].Name)
-		most.Read, most.Write = stricter(t, most.Read, next.Read, slot), stricter(t, most.Write, next.Write, slot)
+		most = stricterOfEach(t, most, of(keys[i].Name), slot)
 	}
 	return most
+}
+
+func stricterOfEach(t *topology.Topology, a, b consistency.Levels, slot object.Slot) consistency.Levels {
+	return consistency.Levels{Read: stricter(t, a.Read, b.Read, slot), Write: stricter(t, a.Write, b.Write, slot)}
 }
 
 // levelOf returns the level that decides the path of an operation, and under which it is counted.
@@ -112,9 +122,14 @@ func levelOf(levels consistency.Levels, write bool) quorum.Choice {
 	return levels.Read
 }
 
-// stricter returns LINEAR if that is one of the levels. Otherwise it returns the level that guarantees more replicas; a if both guarantee the same.
+// stricter returns LINEAR if that is one of the levels. Otherwise it returns the level that guarantees more replicas; a if both guarantee the same,
+// unless b is LOCAL_QUORUM, whose datacenter may have more than one replica.
 func stricter(t *topology.Topology, a, b quorum.Choice, slot object.Slot) quorum.Choice {
-	if a != b && a.Level != quorum.Linear && (b.Level == quorum.Linear || leastAcks(t, b, slot) > leastAcks(t, a, slot)) {
+	if a == b || a.Level == quorum.Linear {
+		return a
+	}
+	more := leastAcks(t, b, slot) - leastAcks(t, a, slot)
+	if b.Level == quorum.Linear || more > 0 || more == 0 && b.Level == quorum.LocalQuorum {
 		return b
 	}
 	return a

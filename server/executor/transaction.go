@@ -1,10 +1,12 @@
 package executor
 
 import (
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/consistency"
 )
 
 // Transaction runs the operations on keys of one EXEC. Call Plan for each command on keys, then Route, PlanMessage for each PUBLISH,
@@ -14,8 +16,10 @@ type Transaction struct {
 	Plans []Plan
 
 	x       *Executor
-	watched []command.Watched // nil once they are compared
-	at      Location          // of the operations and the watched keys
+	watched []command.Watched  // nil once they are compared
+	at      Location           // of the operations and the watched keys
+	forced  consistency.Levels // see levelsWithAt
+	hasAt   bool
 	hasKeys bool
 	bySlot  bool
 	linear  bool
@@ -39,6 +43,7 @@ type Plan struct {
 	Published bool
 
 	message command.Invocation // see PlanMessage
+	level   quorum.Choice      // see SetLevel
 	at      Location
 	scatter *Scatter
 }
@@ -115,6 +120,11 @@ func (tx *Transaction) Plan(i int, c Invocation, options command.Options) resp.E
 	return ""
 }
 
+// SetLevel gives command i, which is planned, the level of AT.
+func (tx *Transaction) SetLevel(i int, level quorum.Choice) {
+	tx.Plans[i].level, tx.hasAt = level, true
+}
+
 // PlanMessage offers command i, a PUBLISH or an SPUBLISH, to the transaction. See Plan.Published.
 func (tx *Transaction) PlanMessage(i int, facts *resp.Command, args [][]byte) {
 	tx.Plans[i].message = command.Invocation{Name: facts.Name, Args: args}
@@ -129,8 +139,9 @@ func (tx *Transaction) carriesMessages() bool {
 // Route decides whether the transaction runs slot by slot. maySplit is false for a client that relies on all or nothing.
 func (tx *Transaction) Route(maySplit bool) {
 	x := tx.x
-	levels := x.Levels.Current()
-	if x.Levels.dependOnKeys() {
+	tx.forced = tx.levelsWithAt()
+	levels := tx.forced.Or(x.Levels.Current())
+	if tx.forced.Write.Level == 0 && x.Levels.dependOnKeys() {
 		levels = x.Levels.forKeys(x.Topology, tx.keys(), tx.at.Slot)
 	}
 	write := tx.writes()
@@ -150,6 +161,28 @@ func (tx *Transaction) Route(maySplit bool) {
 			p.scatter, p.Reply = p.split(x.shared.opt.Layout)
 		}
 	}
+}
+
+// levelsWithAt returns the strictest levels among the commands and the watched keys; zero if no command has AT.
+func (tx *Transaction) levelsWithAt() (most consistency.Levels) {
+	if !tx.hasAt {
+		return most
+	}
+	x := tx.x
+	add := func(l consistency.Levels) { most = stricterOfEach(x.Topology, most.Or(l), l, tx.at.Slot) }
+	for i := range tx.Plans {
+		switch p := &tx.Plans[i]; {
+		case p.Op == nil:
+		case p.level.Level != 0:
+			add(consistency.Levels{Read: p.level, Write: p.level})
+		default:
+			add(x.Levels.forOp(x.Topology, p.Op, tx.at.Slot))
+		}
+	}
+	for i := range tx.watched {
+		add(x.Levels.forKeys(x.Topology, []object.KeyRef{tx.watched[i].Key}, tx.at.Slot))
+	}
+	return most
 }
 
 // Failed reports whether the node has failed to run a slot of a transaction that runs slot by slot.

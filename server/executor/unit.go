@@ -21,6 +21,11 @@ type unit struct {
 //
 // If ok is false, abort is the reply to the whole transaction: nil if a watched key has changed, and otherwise an error.
 func (tx *Transaction) Run(options command.Options) (abort resp.Value, ok bool) {
+	if tx.forced.Write.Level != 0 {
+		before := tx.x.Levels
+		tx.x.Levels.force(tx.forced)
+		defer func() { tx.x.Levels = before }()
+	}
 	plans := tx.Plans
 	tx.Track(len(plans))
 	units := tx.units(plans)

@@ -177,6 +177,7 @@ func (h *Hub) Subscribe(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide b
 		if _, has := o.names[t][name]; !has {
 			o.names[t][name] = struct{}{}
 			o.count[t].Add(1)
+			o.nameBytes.Add(int64(len(name)))
 			a := h.names[t][name]
 			if a == nil {
 				a = &audience{topic: t, name: name, clients: make(map[*Outbox]bool)}
@@ -220,6 +221,7 @@ func (h *Hub) removeLocked(changes []pubsub.Interest, o *Outbox, t pubsub.Topic,
 	}
 	delete(o.names[t], name)
 	o.count[t].Add(-1)
+	o.nameBytes.Add(-int64(len(name)))
 	a := h.names[t][name]
 	if a.clients[o] {
 		a.clusterWide--

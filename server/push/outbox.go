@@ -42,8 +42,9 @@ type Outbox struct {
 	writing    sync.Mutex // the write lock
 	delivering sync.Mutex // held during deliver, which never waits for the socket
 
-	names [topics]map[string]struct{} // the client's subscriptions; guarded by Hub.mu
-	count [topics]atomic.Int32        // the sizes of names, for readers without that lock
+	names     [topics]map[string]struct{} // the client's subscriptions; guarded by Hub.mu
+	count     [topics]atomic.Int32        // the sizes of names, for readers without that lock
+	nameBytes atomic.Int64                // the length of all names
 
 	mu            sync.Mutex
 	queue         [][]byte // the bytes are shared with other outboxes
@@ -159,6 +160,14 @@ func (o *Outbox) Disconnect() {
 
 // Subscriptions returns the number of the client's subscriptions of one kind.
 func (o *Outbox) Subscriptions(t pubsub.Topic) int32 { return o.count[t].Load() }
+
+// SubscriptionSizes returns the number of all the client's subscriptions, and the length of their names together.
+func (o *Outbox) SubscriptionSizes() (count, bytes int64) {
+	for t := range o.count {
+		count += int64(o.count[t].Load())
+	}
+	return count, o.nameBytes.Load()
+}
 
 // Subscribed reports whether the client has any subscription.
 func (o *Outbox) Subscribed() bool {

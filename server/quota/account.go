@@ -8,10 +8,11 @@ const Unit = 16 << 10
 // Part is a use of memory.
 type Part uint8
 
-// The parts of an account. Only the connection's goroutine changes the first four.
+// The parts of an account. Only the connection's goroutine changes the first five.
 const (
 	Request     Part = iota // commands that were received in part, or are running
-	Transaction             // commands queued in MULTI, and watched keys
+	Transaction             // commands queued in MULTI
+	State                   // watched keys, subscriptions, and the keys of a blocked command; see Keep
 	Replies                 // replies that are expected, or not yet encoded
 	Output                  // the buffer of the write under way
 	Pushes                  // the client's share of its queued messages
@@ -24,7 +25,7 @@ const (
 
 func (p Part) shared() bool { return p >= SharedPushes }
 
-// Client is the owner of an account. The pool's goroutine calls its methods, without a lock. They must not wait.
+// Client is the owner of an account. Any goroutine calls its methods, without a lock. They must not wait.
 type Client interface {
 	// Progress returns a count of the bytes that the client has sent and received, and whether the server waits for the client.
 	Progress() (bytes int64, awaited bool)

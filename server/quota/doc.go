@@ -5,14 +5,15 @@
 //
 //	Reserve   before a client allocates   waits until the bytes fit, oldest command first
 //	Set       after the fact              never waits, and may exceed the limit
+//	Keep      before a client keeps state never waits, and evicts the largest keepers above the limit
 //	Run       while the pool is tight     evicts the largest clients that keep memory without using it
 //
 // # Invariants
 //
 //   - Waiting clients may hold memory, so they could wait for each other. Therefore one account at a time has the overdraft: it never
 //     waits, and its bytes do not count against the others. It keeps the overdraft until its commands are answered, or it stalls.
-//   - A client that moves its bytes, or waits for the server, is not evicted. The exception is pushes above [Limits.Ceiling], because a
-//     publisher cannot be delayed.
+//   - A client that moves its bytes, or waits for the server, is not evicted. The exceptions are pushes above [Limits.Ceiling], because a
+//     publisher cannot be delayed, and state above [Limits.Total], because no wait frees it.
 //   - While the pool is full, stalled clients keep at most half of it.
 //
 // See "The memory of clients" in docs/design/node.md.

@@ -113,6 +113,33 @@ func (p *Pool) choose() (victims []*Account, tight bool) {
 	return victims, true
 }
 
+// Keep sets the part State, and never waits, because no later command need free that part. If the state of all clients exceeds the
+// limit, it evicts the clients with the most state. It returns false if this client is among them, and leaves that connection to the caller.
+func (a *Account) Keep(bytes int64) bool {
+	if whole(bytes) <= a.Held(State) {
+		a.Set(State, bytes)
+		return true
+	}
+	victims, evicted := a.pool.keep(a, whole(bytes))
+	for _, v := range victims {
+		if v != a {
+			v.client.Evict()
+		}
+	}
+	return !evicted
+}
+
+func (p *Pool) keep(a *Account, bytes int64) (victims []*Account, evicted bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.setLocked(a, State, bytes)
+	if limit := p.limits.Load().Total; limit > 0 && p.state > limit {
+		victims = p.largestLocked(nil, limit, func(a *Account) int64 { return a.Held(State) })
+	}
+	p.settleLocked()
+	return victims, a.evicted
+}
+
 func (a *Account) evictable() bool { return !a.evicted && !a.Exempt() }
 
 func (a *Account) stalledBytes() int64 {

@@ -24,6 +24,7 @@ type Pool struct {
 	mu           sync.Mutex
 	used, shared int64    // the sums of Account.own and Account.shared
 	pushes       int64    // the part Pushes of used
+	state        int64    // the part State of used
 	backlogs     int64    // the part Backlog of shared
 	longBacklog  *Account // see Account.GrowBacklog; may be nil
 	holders      map[*Account]struct{}
@@ -97,6 +98,9 @@ func (p *Pool) setLocked(a *Account, part Part, bytes int64) {
 	}
 	if part == Pushes {
 		p.pushes += more
+	}
+	if part == State {
+		p.state += more
 	}
 	if part == Backlog {
 		p.backlogs += more

@@ -51,6 +51,17 @@ func (c *Client) Disable() {
 	}
 }
 
+// PrefixSizes returns the number of the client's prefixes, and their length together.
+func (c *Client) PrefixSizes() (count, bytes int64) {
+	if c == nil {
+		return 0, 0
+	}
+	for _, p := range c.prefixes {
+		bytes += int64(len(p))
+	}
+	return int64(len(c.prefixes)), bytes
+}
+
 // NoLoop reports whether the client wants no invalidations for its own writes.
 func (c *Client) NoLoop() bool { return c != nil && c.noLoop }
 

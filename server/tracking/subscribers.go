@@ -22,7 +22,7 @@ const (
 // subscribers are the other nodes whose clients cache keys of this node's replicas. Its methods may be called concurrently.
 type subscribers struct {
 	cluster Node
-	maxKeys *atomic.Int64
+	limits  *limits
 	count   atomic.Int32 // of byID
 
 	mu        sync.Mutex
@@ -77,10 +77,8 @@ func (ss *subscribers) trackLocked(s *subscriber, key object.KeyRef) {
 		ss.unchecked = append(ss.unchecked, object.KeyRef{DB: key.DB, Name: bytes.Clone(key.Name)})
 	}
 	ss.table.add(&s.cache, key)
-	for range 2 { // so a table above a lowered limit shrinks
-		if limit := ss.maxKeys.Load(); limit > 0 && int64(len(ss.table.keys)) > limit {
-			ss.reportLocked(ss.table.random())
-		}
+	for most := evictionsPerKey(key); most > 0 && ss.table.exceeds(ss.limits); most-- {
+		ss.reportLocked(ss.table.random())
 	}
 }
 

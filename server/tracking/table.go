@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -14,6 +15,21 @@ type table struct {
 	keys   map[string]*trackedKey
 	due    dueHeap // the keys that expire
 	copies int64   // pairs of a key and a client
+	names  int64   // the length of all keys
+}
+
+// What a key and a copy take in a table, besides the key's name.
+const keyBytes, copyBytes = 160, 48
+
+// limits are the limits of each table. 0 is no limit.
+type limits struct{ keys, bytes atomic.Int64 }
+
+// evictionsPerKey returns how many keys a new key may evict: one more than its own size needs, so a table above a lowered limit shrinks.
+func evictionsPerKey(key object.KeyRef) int { return 2 + len(key.Name)/keyBytes }
+
+func (t *table) exceeds(l *limits) bool {
+	keys, maxKeys, maxBytes := int64(len(t.keys)), l.keys.Load(), l.bytes.Load()
+	return maxKeys > 0 && keys > maxKeys || maxBytes > 0 && keys*keyBytes+t.copies*copyBytes+t.names > maxBytes
 }
 
 // trackedKey is a key that at least one client has cached.
@@ -41,6 +57,7 @@ func (t *table) add(c *clientCache, key object.KeyRef) {
 		}
 		k = &trackedKey{name: string(key.Name)}
 		t.keys[k.name] = k
+		t.names += int64(len(k.name))
 	}
 	k.dbs |= object.DBSetOf(key.DB)
 	if _, known := c.keys[k]; known {
@@ -67,6 +84,7 @@ func (t *table) remove(c *clientCache, k *trackedKey) {
 		return
 	}
 	delete(t.keys, k.name)
+	t.names -= int64(len(k.name))
 	if k.expireAt != 0 {
 		heap.Remove(&t.due, k.dueIndex)
 	}

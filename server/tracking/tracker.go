@@ -21,7 +21,7 @@ type Tracker struct {
 	layout   command.Layout
 	seed     maphash.Seed
 
-	maxKeys atomic.Int64
+	limits  limits
 	clients atomic.Int32
 	due     atomic.Bool   // Deliver has work
 	wake    chan struct{} // signalled when a database was flushed
@@ -58,14 +58,17 @@ func New(node Node, source topology.Source, layout command.Layout) *Tracker {
 		unsent: make(map[*push.Outbox]uint64),
 	}
 	t.replicas.cluster = node
-	t.subscribers.cluster, t.subscribers.maxKeys = node, &t.maxKeys
+	t.subscribers.cluster, t.subscribers.limits = node, &t.limits
 	return t
 }
 
 func (t *Tracker) hash(key []byte) uint64 { return maphash.Bytes(t.seed, key) }
 
 // SetMaxKeys limits the number of tracked keys. Above the limit, random keys are invalidated. 0 turns the limit off.
-func (t *Tracker) SetMaxKeys(n int) { t.maxKeys.Store(int64(n)) }
+func (t *Tracker) SetMaxKeys(n int) { t.limits.keys.Store(int64(n)) }
+
+// SetMaxBytes is like SetMaxKeys, for the memory of the tracked keys.
+func (t *Tracker) SetMaxBytes(n int64) { t.limits.bytes.Store(n) }
 
 // Clients returns the number of clients that have tracking on.
 func (t *Tracker) Clients() int { return int(t.clients.Load()) }
@@ -213,7 +216,7 @@ func (t *Tracker) recordLocked(c *Client, keys []object.KeyRef, elsewhere bool) 
 			c.open.names[hash] = n
 		}
 		t.table.add(c.cache, key)
-		t.evictLocked(1)
+		t.evictLocked(evictionsPerKey(key))
 	}
 	if len(announced) == 0 {
 		return
@@ -255,14 +258,13 @@ func (t *Tracker) lateRecorderLocked(c *Client) func(object.KeyRef) {
 			return
 		}
 		t.table.add(c.cache, key)
-		t.evictLocked(1)
+		t.evictLocked(evictionsPerKey(key))
 	}
 }
 
 // evictLocked invalidates random keys, no more than most, until the table is within its limit. It reports whether it is.
 func (t *Tracker) evictLocked(most int) (fits bool) {
-	limit := int(t.maxKeys.Load())
-	for ; limit > 0 && len(t.table.keys) > limit; most-- {
+	for ; t.table.exceeds(&t.limits); most-- {
 		if most == 0 {
 			return false
 		}

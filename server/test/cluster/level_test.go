@@ -54,6 +54,36 @@ func TestLevelsReachTheNode(t *testing.T) {
 	})
 }
 
+// A transaction runs at the strictest level of its commands and watched keys. The connection keeps its own level.
+func TestAtInMulti(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newStubServer(t, view(3, 3), func(*server.Options) {})
+		c := r.DialForward()
+		for _, s := range []struct{ commands, saw string }{
+			{"MULTI; AT ONE SET k v; AT ONE GET k", "write ONE ONE"},
+			{"MULTI; AT ONE SET k v; PING", "write ONE ONE"},
+			{"MULTI; AT ONE SET k v; GET k", "write QUORUM QUORUM"},
+			{"WATCH k; MULTI; AT ONE SET k v", "write QUORUM QUORUM"},
+			{"MULTI; SET k v; AT ALL GET k; AT ONE GET k", "write ALL ALL"},
+			{"MULTI; AT ALL SET k v; AT LINEAR GET k", "write LINEAR LINEAR"},
+			{"MULTI; AT ONE SET k v; AT LOCAL_QUORUM SET k v", "write LOCAL_QUORUM LOCAL_QUORUM"},
+			{"MULTI; AT ALL EVAL return(redis.call('incr',KEYS[1])) 1 n", "write ALL ALL"},
+			{"MULTI; AT ALL SET k v; DISCARD; MULTI; SET k v", "write QUORUM QUORUM"},
+		} {
+			for command := range strings.SplitSeq(s.commands, "; ") {
+				c.Do(strings.Fields(command)...)
+			}
+			if reply := c.Do("EXEC"); len(reply.Elems) == 0 || reply.Elems[0].IsError() || r.node.last() != s.saw {
+				t.Errorf("%s: %s, and the node saw %q, want %q", s.commands, servertest.Show(reply), r.node.last(), s.saw)
+			}
+		}
+		servertest.InMulti(c, []string{"AT", "ALL", "FLUSHALL"})
+		if got := r.node.flush.String(); got != "ALL" {
+			t.Errorf("FLUSHALL at %s", got)
+		}
+	})
+}
+
 func TestLevelMisuse(t *testing.T) {
 	c := servertest.NewServer(t).DialCluster()
 	const syntax = "-" + string(consistency.ErrSyntax)
@@ -76,7 +106,10 @@ func TestLevelMisuse(t *testing.T) {
 		{"-ERR TWO needs 2 replicas, the ring has 1", "AT 2 GET k"},
 		{"-ERR LOCAL_QUORUM needs datacenters, the ring has none", "AT local_quorum SET k v"},
 		{"OK", "MULTI"},
-		{"-ERR Command not allowed inside a transaction", "AT ONE GET k"},
+		{"QUEUED", "AT ONE GET k"},
+		{"[nil]", "EXEC"},
+		{"OK", "MULTI"},
+		{"-ERR Command not allowed inside a transaction", "CONSISTENCY ONE"},
 		{"-EXECABORT Transaction discarded because of previous errors.", "EXEC"},
 	} {
 		c.Want(s.reply, strings.Fields(s.words)...)
