@@ -189,6 +189,7 @@ func (s *Server) apply(n Settings) {
 	s.clientMemory.SetLimits(quota.Limits(n.ClientMemory))
 	s.pushes.SetLimits(push.Limits(n.PubSubLimits))
 	s.tracker.SetMaxKeys(n.TrackingMaxKeys)
+	s.tracker.SetMaxBytes(n.ClientMemory.Total)
 	s.events.Configure(n.KeyEvents)
 	s.observeFrom.Store(observeFrom(&n))
 	if n.Scripts.Time > 0 {
