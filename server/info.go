@@ -82,6 +82,7 @@ func (s *Server) sample() {
 	s.info.RecordStartup()
 	s.every(info.SampleInterval, func() {
 		s.hotKeys.Tick(s.nanos())
+		s.totals.Users.Prune(func(name string) bool { return s.users.Get(name) != nil })
 		s.info.Sample()
 	})
 }

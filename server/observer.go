@@ -30,7 +30,7 @@ func (o Observer) Load() Load {
 	l := Load{Commands: s.totals.Commands.Load(), Errors: s.totals.Errors.Load(), Clients: s.sessions.Count()}
 	l.MemoryBytes, l.CPUSeconds = s.info.Process()
 	for _, e := range s.table.all {
-		if name := e.cmd.Name; e.stats.Calls.Load() > 0 && name != "wait" && name != "waitaof" && name != "sync" {
+		if e.stats.Calls.Load() > 0 && !e.onlyWaits() {
 			l.Latency.Merge(&e.stats.Latency)
 		}
 	}
@@ -39,6 +39,9 @@ func (o Observer) Load() Load {
 	}
 	return l
 }
+
+// Users returns the counts of each user, sorted by name.
+func (o Observer) Users() []stats.UserCount { return o.srv.totals.Users.All() }
 
 // Backlog returns how many connections wait for admission, and how long the oldest waiting command has waited.
 func (o Observer) Backlog() (clients int, wait time.Duration) {

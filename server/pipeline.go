@@ -27,6 +27,7 @@ type pipeline struct {
 	// sampleEvery is stats.HotKeys.Every as it was when the batch began.
 	sampleEvery int64
 	argsKept    bool // something may refer to arguments of the batch
+	tally       userTally
 }
 
 // Bounds of a chunk.
@@ -79,11 +80,15 @@ func (s *session) answer() {
 	now := s.srv.nanos()
 	size := int64(p.held + s.exec.ReplyBytes())
 	s.buffers.Set(quota.Replies, size)
+	user := s.tallyUser()
 	took, walked := now-s.exec.Since, s.writeReplies(steps, max(size, p.expected) >= quota.Unit)
 	if walked > 0 {
 		took, now = took+walked, s.srv.nanos()
 	}
 	s.account(took)
+	if e := steps[0].e; e == nil || !e.onlyWaits() {
+		user.Nanos.Add(took)
+	}
 	if uses := s.uses(); uses != nil {
 		uses.chunk(steps)
 	}

@@ -21,7 +21,9 @@ func (s *session) observe(q slowCommand, took time.Duration) {
 		s.srv.latency.Add(event, time.Now(), took)
 	}
 	if s.srv.slowlog.Slow(took) && !c.Is(resp.SkipSlowlog) {
-		e := stats.SlowEntry{When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName(), DB: q.db, Partitions: q.partitions}
+		e := stats.SlowEntry{
+			When: time.Now(), Duration: took, Addr: s.addr, Name: s.attrs.clientName(), User: s.login.Name(), DB: q.db, Partitions: q.partitions,
+		}
 		s.srv.slowlog.Add(e, monitor.Redact(c, q.args))
 	}
 }

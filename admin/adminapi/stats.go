@@ -22,6 +22,8 @@ type NodeStats struct {
 	Commands int64   `json:"commands"` // of this node's clients
 	Errors   int64   `json:"errors"`   // error replies
 	Latency  Latency `json:"latency"`
+	// Users are sorted by name. A node of 0.8 has none. See UserRatesBetween.
+	Users []UserStats `json:"users,omitempty"`
 
 	MemoryBytes      int64   `json:"memory_bytes"`       // resident
 	MemoryLimitBytes int64   `json:"memory_limit_bytes"` // 0: no limit

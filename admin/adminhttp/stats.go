@@ -174,12 +174,22 @@ func (api *API) sample() adminapi.NodeStats {
 		clients, wait := o.Backlog()
 		load, n.Starting = o.Load(), false
 		n.Admission = &adminapi.Admission{WaitMs: 1000 * wait.Seconds(), WaitingClients: clients}
+		n.Users = usersOf(o.Users())
 	}
 	n.TimeMs, n.UptimeSeconds = time.Now().UnixMilli(), time.Since(api.watched.started).Seconds()
 	n.ClockAheadMs, n.TimeUnconfirmed = api.clockAheadMs(), api.guessesTime()
 	n.Commands, n.Errors, n.Latency = load.Commands, load.Errors, latencyOf(&load.Latency)
 	n.MemoryBytes, n.CPUSeconds, n.Keys, n.Clients = load.MemoryBytes, load.CPUSeconds, load.Keys, load.Clients
 	return n
+}
+
+func usersOf(counts []stats.UserCount) (users []adminapi.UserStats) {
+	for _, u := range counts {
+		users = append(users, adminapi.UserStats{
+			Name: adminapi.Text(u.Name), Commands: u.Commands, BytesIn: u.BytesIn, BytesOut: u.BytesOut, Seconds: float64(u.Nanos) / 1e9,
+		})
+	}
+	return users
 }
 
 // latencyOf converts a histogram. It merges the buckets below a microsecond, and those above half a minute.

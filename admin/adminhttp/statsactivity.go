@@ -88,6 +88,7 @@ func activityOf(node string, o server.Observer) nodeActivity {
 	for _, e := range o.Slow(maxSlow) {
 		c := adminapi.SlowCommand{
 			Node: node, ID: e.ID(), TimeMs: e.When.UnixMilli(), DurationUs: e.Duration.Microseconds(), DB: int(e.DB), Client: e.Addr, ClientName: nameText(e.Name),
+			User: nameText(e.User),
 		}
 		for _, arg := range e.Args() {
 			c.Args = append(c.Args, adminapi.Text(arg))

@@ -50,6 +50,7 @@ type Conn struct {
 	serving     atomic.Bool  // the handler has a batch
 	bytesIn     atomic.Int64
 	bytesOut    atomic.Int64
+	sharedOut   atomic.Pointer[atomic.Int64] // see CountSentIn; may be nil
 	reads       atomic.Int64
 	writes      atomic.Int64
 	closeReason atomic.Pointer[string]
@@ -373,6 +374,9 @@ func (c *Conn) BytesIn() int64 { return c.bytesIn.Load() }
 
 // BytesOut returns the number of bytes sent.
 func (c *Conn) BytesOut() int64 { return c.bytesOut.Load() }
+
+// CountSentIn makes the connection add the bytes that it sends from now on to a counter, in place of the former counter.
+func (c *Conn) CountSentIn(counter *atomic.Int64) { c.sharedOut.Store(counter) }
 
 // Reads returns the number of reads from the client.
 func (c *Conn) Reads() int64 { return c.reads.Load() }

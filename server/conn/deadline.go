@@ -163,6 +163,9 @@ func (c *Conn) TryWrite(b []byte) (n int, err error) {
 func (c *Conn) countWrite(bytes int) {
 	c.writes.Add(1)
 	c.bytesOut.Store(c.bytesOut.Load() + int64(bytes))
+	if shared := c.sharedOut.Load(); shared != nil {
+		shared.Add(int64(bytes))
+	}
 }
 
 // finishWrites delivers the queued replies of a connection that ends.

@@ -2,6 +2,7 @@ package info
 
 import (
 	"math"
+	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -23,6 +24,7 @@ func (r *Reporter) Collect(ch chan<- prometheus.Metric) {
 	r.collectTotals(out)
 	r.collectCommands(out)
 	r.collectLevels(out)
+	r.collectUsers(out)
 }
 
 func (r *Reporter) collectTotals(w metricWriter) {
@@ -135,6 +137,19 @@ func (r *Reporter) collectLevels(w metricWriter) {
 		w.counter("operations_timeout_total", "Operations of unknown outcome.", l.Timeouts.Load())
 		w.counter("operations_overloaded_total", "Operations refused because a queue was full; nothing was stored.", l.Overloaded.Load())
 	})
+}
+
+// collectUsers writes the metrics of the users that have sent a command.
+func (r *Reporter) collectUsers(w metricWriter) {
+	for _, u := range r.src.Totals.Users.All() {
+		quoted := strconv.Quote(u.Name) // a name may have any bytes, but a label must be UTF-8
+		w.labels = prometheus.Labels{"user": quoted[1 : len(quoted)-1]}
+		w.counter("user_commands_total", "Commands that a user's clients sent, including refused commands.", u.Commands)
+		w.counter("user_input_bytes_total", "Bytes received from a user's clients.", u.BytesIn)
+		w.counter("user_output_bytes_total", "Bytes sent to a user's clients.", u.BytesOut)
+		w.value("user_seconds_total", "How long a user's connections waited for replies inside the server, without blocked waits.",
+			prometheus.CounterValue, float64(u.Nanos)/1e9)
+	}
 }
 
 // metricWriter sends metrics with the same labels to Prometheus. It puts "rondo_" before their names.

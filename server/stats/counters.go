@@ -26,6 +26,7 @@ type Counters struct {
 	DeniedCommand, DeniedKey, DeniedChannel, DeniedDatabase atomic.Int64
 
 	ErrorsByCode Errors
+	Users        Users
 }
 
 // CountError counts an error reply.
@@ -44,4 +45,5 @@ func (t *Counters) Reset() {
 	}
 	t.Spanned.Reset()
 	t.ErrorsByCode.Reset()
+	t.Users.Reset()
 }

@@ -23,6 +23,7 @@ type SlowEntry struct {
 	When       time.Time
 	Duration   time.Duration
 	Addr, Name string // of the client
+	User       string // SLOWLOG GET shows neither the user nor the database
 	DB         uint8
 	// Partitions is how many a transaction over several slots has touched; 0 for other commands. It is shown as a last argument, since
 	// clients expect an entry to have six fields.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -39,10 +40,11 @@ type top struct {
 
 // topSample is one screen, or one line of --json.
 type topSample struct {
-	Time     time.Time          `json:"time"`
-	Health   adminapi.Health    `json:"health,omitzero"`
-	Nodes    []topNode          `json:"nodes,omitempty"`
-	Activity *adminapi.Activity `json:"activity,omitempty"`
+	Time     time.Time            `json:"time"`
+	Health   adminapi.Health      `json:"health,omitzero"`
+	Nodes    []topNode            `json:"nodes,omitempty"`
+	Users    []adminapi.UserRates `json:"users,omitempty"` // the active users, busiest first
+	Activity *adminapi.Activity   `json:"activity,omitempty"`
 	// ActivityError says why there is no activity, and Error why there is nothing at all.
 	ActivityError string `json:"activity_error,omitempty"`
 	Error         string `json:"error,omitempty"`
@@ -59,10 +61,14 @@ type topNode struct {
 func newTop(p cli.Process) *cobra.Command {
 	t := &top{adminFlags: adminFlags{p: p}}
 	cmd := &cobra.Command{
-		Use: "top", Short: "Show the load of each node, hot keys and slow commands, live", Args: cobra.NoArgs,
-		Long: `Show the health of the ring, the load of each node, the keys that get the most
-commands, and the latest slow commands. On a terminal the screen is redrawn until
-you press Ctrl-C. Into a pipe or a file, the samples are printed one after another.
+		Use: "top", Short: "Show the load of each node and user, hot keys and slow commands", Args: cobra.NoArgs,
+		Long: `Show the health of the ring, the load of each node and of each user, the keys that
+get the most commands, and the latest slow commands. On a terminal the screen is
+redrawn until you press Ctrl-C. Into a pipe or a file, the samples are printed one
+after another.
+
+A user's figures are summed over all nodes. BUSY is how many of the user's
+connections wait for a reply, on average. Blocked connections do not count.
 
 Keys and commands need the password if the nodes have one. Otherwise they are shown
 only on the machine of the node at --addr.`,
@@ -125,6 +131,7 @@ func (t *top) sample(ctx context.Context) (topSample, error) {
 		return topSample{}, err
 	}
 	s := topSample{Time: time.Now(), Health: ring.Health, Nodes: topNodes(ring, t.before, stats.Nodes), Activity: &activity}
+	s.Users = adminapi.UserRatesBetween(slices.Collect(maps.Values(t.before)), stats.Nodes)
 	if activityErr != nil {
 		s.Activity, s.ActivityError = nil, activityErr.Error()
 	}
@@ -203,10 +210,12 @@ func terminalSize(p cli.Process) screen {
 type screen struct{ columns, rows int }
 
 const (
-	// topEntries is how many hot keys, and how many slow commands, are shown at most.
+	// topEntries is how many users, hot keys and slow commands are each shown at most.
 	topEntries = 10
 	// topCommandBytes is where the text of a slow command is cut.
 	topCommandBytes = 200
+	// topNameBytes is where the name of a user or a client is cut.
+	topNameBytes = 24
 )
 
 // draw returns the lines of a sample. They fit the screen, and have no control characters. flags are the user's, for suggested commands.
@@ -220,7 +229,7 @@ func (sc screen) draw(s *topSample, flags string) []string {
 		lines = append(lines, sc.wrap("Next: "+withFlags(s.Health.Next, flags))...)
 	}
 	// The nodes come first, but leave a third of the screen to the activity.
-	nodeRows, entries := len(s.Nodes), topEntries
+	nodeRows := len(s.Nodes)
 	if sc.rows > 0 {
 		nodeRows = max(sc.rows-sc.rows/3-len(lines)-3, 2) // 3: an empty line, the header and the total
 	}
@@ -228,13 +237,22 @@ func (sc screen) draw(s *topSample, flags string) []string {
 	if slices.ContainsFunc(s.Nodes, func(n topNode) bool { return n.State == "up" && n.Stats == nil }) {
 		lines = append(lines, sc.wrap("A node that is up without figures is slow.")...)
 	}
+	if len(s.Users) > 0 {
+		lines = slices.Concat(lines, []string{""}, userTable(s.Users, sc.entries(len(lines), 3)))
+	}
 	if s.Activity == nil {
 		return sc.fit(append(append(lines, ""), sc.wrap("Hot keys and slow commands are not shown: "+s.ActivityError)...))
 	}
-	if sc.rows > 0 {
-		entries = min(max((sc.rows-len(lines))/2-2, 1), topEntries) // 2: an empty line and the header
-	}
+	entries := sc.entries(len(lines), 2)
 	return sc.fit(slices.Concat(lines, []string{""}, hotKeyTable(s.Activity, entries), []string{""}, slowTable(s, entries)))
+}
+
+// entries returns the length of each of some tables that share the screen below the used rows.
+func (sc screen) entries(used, tables int) int {
+	if sc.rows == 0 {
+		return topEntries
+	}
+	return min(max((sc.rows-used)/tables-2, 1), topEntries) // 2: an empty line and the header
 }
 
 // fit cuts lines to the screen. It replaces all that is not printable, wherever it came from.
@@ -348,6 +366,17 @@ func totalRow(nodes []topNode) []string {
 	}
 }
 
+// userTable returns a line for at most limit users.
+func userTable(users []adminapi.UserRates, limit int) []string {
+	rows := [][]string{{"USER", "CMD/S", "IN/S", "OUT/S", "BUSY"}}
+	for _, u := range users[:min(len(users), limit)] {
+		rows = append(rows, []string{
+			cutText(u.Name.String(), topNameBytes), rateText(u.Commands), shortSize(int64(u.BytesIn)), shortSize(int64(u.BytesOut)), fmt.Sprintf("%.2f", u.Busy),
+		})
+	}
+	return columnsOf(rows, 0)
+}
+
 const deniedText = "your user's rights hide them"
 
 func hotKeyTable(a *adminapi.Activity, limit int) []string {
@@ -377,7 +406,7 @@ func slowTable(s *topSample, limit int) []string {
 	case len(slow) == 0:
 		return []string{"Slow commands: none"}
 	}
-	rows := [][]string{{"AGO", "TOOK", "NODE", "CLIENT", "SLOW COMMAND"}}
+	rows := [][]string{{"AGO", "TOOK", "NODE", "USER", "DB", "CLIENT", "SLOW COMMAND"}}
 	for _, c := range slow[:min(len(slow), limit)] {
 		node, now := c.Node, s.Time.UnixMilli()
 		if i := slices.IndexFunc(s.Nodes, func(n topNode) bool { return n.ID == c.Node }); i >= 0 {
@@ -389,10 +418,14 @@ func slowTable(s *topSample, limit int) []string {
 		for _, arg := range c.Args {
 			words = append(words, wordText(arg))
 		}
-		client := cutText(cmp.Or(c.ClientName.String(), c.Client), 24)
-		rows = append(rows, []string{ageText(now - c.TimeMs), millisText(float64(c.DurationUs) / 1000), node, client, cutText(strings.Join(words, " "), topCommandBytes)})
+		client := cutText(cmp.Or(c.ClientName.String(), c.Client), topNameBytes)
+		user := cli.OrDash(cutText(c.User.String(), topNameBytes))
+		rows = append(rows, []string{
+			ageText(now - c.TimeMs), millisText(float64(c.DurationUs) / 1000), node, user, strconv.Itoa(c.DB), client,
+			cutText(strings.Join(words, " "), topCommandBytes),
+		})
 	}
-	return columnsOf(rows, 2, 3, 4)
+	return columnsOf(rows, 2, 3, 5, 6)
 }
 
 // columnsOf aligns the cells of rows: to the left in the columns that left names, and otherwise to the right.
