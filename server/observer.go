@@ -43,6 +43,14 @@ func (o Observer) Load() Load {
 // Users returns the counts of each user, sorted by name.
 func (o Observer) Users() []stats.UserCount { return o.srv.totals.Users.All() }
 
+// Prefixes returns the prefixes of the keyspace rules.
+func (o Observer) Prefixes() (all [][]byte) {
+	for _, rule := range o.srv.policy.Load().Rules {
+		all = append(all, []byte(rule.Prefix))
+	}
+	return all
+}
+
 // Backlog returns how many connections wait for admission, and how long the oldest waiting command has waited.
 func (o Observer) Backlog() (clients int, wait time.Duration) {
 	s := o.srv.gateStats()

@@ -319,8 +319,12 @@ func (c Client) Activity(ctx context.Context) (a Activity, err error) {
 }
 
 func (c Client) read(ctx context.Context, path string, body []byte, into any) error {
+	return c.readWithin(ctx, getTimeout, path, body, into)
+}
+
+func (c Client) readWithin(ctx context.Context, timeout time.Duration, path string, body []byte, into any) error {
 	c = c.prepared(ctx)
-	ctx, cancel := context.WithTimeout(ctx, getTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	switch r, err := c.send(ctx, http.MethodGet, path, body); {
 	case err != nil:

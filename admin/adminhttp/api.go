@@ -57,6 +57,8 @@ type API struct {
 	advice  adviceCache
 	watched watched
 
+	sampledUsage, exactUsage measuring
+
 	backupStarter atomic.Value // starterOf the request to this node that started the last backup
 }
 
@@ -67,8 +69,12 @@ func New(o Options) *API {
 	return api
 }
 
-// Close stops the recording of the node's figures.
-func (api *API) Close() { api.watched.recorder.close() }
+// Close stops the recording of the node's figures, and waits for the requests that are reading keys.
+func (api *API) Close() {
+	api.watched.recorder.close()
+	api.sampledUsage.discard()
+	api.exactUsage.discard()
+}
 
 // Register adds the handlers to mux.
 func (api *API) Register(mux *http.ServeMux) {
@@ -89,6 +95,7 @@ func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /admin/backup", api.getBackup)
 	mux.HandleFunc("GET /admin/stats", api.getStats)
 	mux.HandleFunc("GET /admin/activity", api.getActivity)
+	mux.HandleFunc("GET "+adminapi.UsagePath, api.getUsage)
 	mux.HandleFunc("GET /admin/advise", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, api.Advice(r.Context())) })
 }
 

@@ -188,21 +188,34 @@ const (
 	activityLocalText    = "a node without requirepass shows keys, commands and clients only to its own machine: run the command there, with --addr 127.0.0.1:PORT"
 )
 
-// getActivity handles GET /admin/activity. It shows what the caller's user may see. A user without a password must be on this machine.
+// getActivity handles GET /admin/activity. It shows what the caller's user may see.
 func (api *API) getActivity(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get(adminapi.Header) == "" {
-		refuse(w, errNoHeader)
-		return
-	}
-	c := api.callerOf(r)
-	switch {
+	switch c, ok := api.authorizeViewer(w, r); {
+	case !ok:
 	case c.owner:
 		writeCompact(w, api.Activity(r.Context()))
+	default:
+		writeCompact(w, ActivityFor(c.user, api.Activity(r.Context())))
+	}
+}
+
+// authorizeViewer returns the caller of a request that shows the names of keys. A user without a password must be on this machine.
+// If the caller may see no names, it replies with an error and returns false.
+func (api *API) authorizeViewer(w http.ResponseWriter, r *http.Request) (c caller, ok bool) {
+	if r.Header.Get(adminapi.Header) == "" {
+		refuse(w, errNoHeader)
+		return c, false
+	}
+	c = api.callerOf(r)
+	switch {
+	case c.owner:
+		return c, true
 	case errors.Is(c.err, resp.ErrProtected), errors.Is(c.err, login.ErrForeignHost), c.err == nil && c.user.NoPassword() && !c.local:
 		http.Error(w, activityLocalText, http.StatusForbidden)
 	case c.err != nil:
 		refuse(w, c.explain(activityPasswordText))
 	default:
-		writeCompact(w, ActivityFor(c.user, api.Activity(r.Context())))
+		return c, true
 	}
+	return c, false
 }

@@ -19,16 +19,28 @@ const databasesWait = 500 * time.Millisecond
 func (k *Keyspace) DatabasesAnywhere() [object.DBCount]Database {
 	own := k.Databases()
 	all := own
-	k.o.Asks.AskEach(k.otherReplicas(), ask.Databases, nil, databasesWait, func(answer []byte, err error) {
-		in := codec.NewReader(answer, ask.ErrMalformed)
+	k.askDatabases(k.otherReplicas(), func(theirs [object.DBCount]Database) {
 		for db := range all {
-			theirs := Database{Keys: int64(in.Uint64()), Expires: int64(in.Uint64())}
-			if err == nil && in.Err() == nil && own[db].Keys <= 0 && theirs.Keys > all[db].Keys {
-				all[db] = theirs
+			if own[db].Keys <= 0 && theirs[db].Keys > all[db].Keys {
+				all[db] = theirs[db]
 			}
 		}
 	})
 	return all
+}
+
+// askDatabases calls take with the Databases of each node that answers in time, one at a time.
+func (k *Keyspace) askDatabases(nodes []object.NodeID, take func([object.DBCount]Database)) {
+	k.o.Asks.AskEach(nodes, ask.Databases, nil, databasesWait, func(answer []byte, err error) {
+		var theirs [object.DBCount]Database
+		in := codec.NewReader(answer, ask.ErrMalformed)
+		for db := range theirs {
+			theirs[db] = Database{Keys: int64(in.Uint64()), Expires: int64(in.Uint64())}
+		}
+		if err == nil && in.Err() == nil {
+			take(theirs)
+		}
+	})
 }
 
 // otherReplicas returns the live replicas of the partitions that this node lacks.

@@ -84,6 +84,7 @@ func New(o Options) *Keyspace {
 	o.Asks.Handle(ask.Page, k.answerPage)
 	o.Asks.Handle(ask.Census, k.answerCensus)
 	o.Asks.Handle(ask.Scanned, k.answerScanned)
+	o.Asks.Handle(ask.Measure, k.answerMeasure)
 	o.Asks.HandleInline(ask.Databases, k.answerDatabases)
 	return k
 }

@@ -18,8 +18,9 @@ import (
 
 // topSample is the tested part of the output of rondo admin top --json.
 type topSample struct {
-	Nodes    []topNode          `json:"nodes"`
-	Activity *adminapi.Activity `json:"activity"`
+	Nodes    []topNode            `json:"nodes"`
+	Users    []adminapi.UserRates `json:"users"`
+	Activity *adminapi.Activity   `json:"activity"`
 }
 
 type topNode struct {
@@ -72,7 +73,7 @@ func TestTopOfARing(t *testing.T) {
 	eventually(t, func() error {
 		var s topSample
 		out := c.mustAdmin(t, 0, "top", "--once", "--json", "--password", "secret")
-		if err := json.Unmarshal([]byte(out), &s); err != nil || s.Activity == nil || len(s.Nodes) != 3 {
+		if err := json.Unmarshal([]byte(out), &s); err != nil || s.Activity == nil || len(s.Nodes) != 3 || len(s.Users) != 1 {
 			return fmt.Errorf("not a whole sample: %s", out)
 		}
 		hot, slowAt := s.Activity.HotKeys, map[string]bool{}
@@ -95,6 +96,11 @@ func TestTopOfARing(t *testing.T) {
 	if !regexp.MustCompile(`(?s)DEGRADED.*node2 +up +\d.*node3 +(DOWN|SUSPECT) +- .*not shown: .*--password`).MatchString(out) || strings.Contains(out, `hot\x1b`) {
 		t.Errorf("without the password, and with a dead node:\n%s", out)
 	}
+	out = c.mustAdmin(t, 0, "usage", "--password", "secret")
+	if !regexp.MustCompile(`(?s)0 +1 +49 KiB +\(all keys\)\n +2 +1 .*string +large\n.*"hot\\x1b\\xff".*Measured \d+s ago`).MatchString(out) {
+		t.Errorf("usage with a dead node:\n%s", out)
+	}
+	c.refused(t, 0, "--password", "usage")
 	client := adminapi.Client{Addr: admin, Password: "wrong"}
 	if stats, err := client.Stats(t.Context()); err != nil || len(stats.Nodes) != 2 || len(stats.Missing) != 1 {
 		t.Errorf("stats with a dead node: %v, %+v", err, stats)

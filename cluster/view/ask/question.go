@@ -73,6 +73,8 @@ const (
 	SlotMaps Question = nested | 19
 	// Databases: -> (keys u64 | keys with an expiry u64)*, of the node's store, for each database
 	Databases Question = nested | 20
+	// Measure: JSON with a cursor and prefixes -> JSON with the number and the size of the next keys. Package keyspace has the fields.
+	Measure Question = nested | 21
 	// SyncLog: (node u64)* -> node u64 | uptime in ns u64 | (ns u64)*, once the node has synced its log. The last numbers say how long
 	// ago each named node's last message came.
 	SyncLog Question = nested | 32

@@ -29,8 +29,8 @@ func New(p cli.Process, nodeID *cobra.Command) *cobra.Command {
 	ring.AddCommand(newRingStatus(p), newRingWait(p))
 	ring.AddCommand(ringChanges(p)...)
 	nodes.AddCommand(nodeChanges(p)...)
-	cmd.AddCommand(nodes, ring, newTop(p), newRepair(p), newScrub(p), newAudit(p), newTier(p), newBackup(p), newAdminRestore(p), newAdvise(p))
-	help.GroupCommands(cmd, "Inspect and change the cluster", "node", "ring", "top", "advise", "tier")
+	cmd.AddCommand(nodes, ring, newTop(p), newUsage(p), newRepair(p), newScrub(p), newAudit(p), newTier(p), newBackup(p), newAdminRestore(p), newAdvise(p))
+	help.GroupCommands(cmd, "Inspect and change the cluster", "node", "ring", "top", "usage", "advise", "tier")
 	help.GroupCommands(cmd, "Check and repair data", "repair", "audit", "scrub")
 	help.GroupCommands(cmd, "Backups", "backup", "restore")
 	ring.SuggestFor = []string{"cluster"}
