@@ -329,6 +329,8 @@ func (c Client) readWithin(ctx context.Context, timeout time.Duration, path stri
 	switch r, err := c.send(ctx, http.MethodGet, path, body); {
 	case err != nil:
 		return err
+	case r.code == http.StatusNotFound:
+		return fmt.Errorf("--addr %s does not know this command: ask a node that runs this release", c.Addr)
 	case r.code != http.StatusOK:
 		return fmt.Errorf("%.300s", strings.TrimSpace(string(r.body)))
 	default:

@@ -228,10 +228,10 @@ func (sc screen) draw(s *topSample, flags string) []string {
 	if s.Health.Next != "" {
 		lines = append(lines, sc.wrap("Next: "+withFlags(s.Health.Next, flags))...)
 	}
-	// The nodes come first, but leave a third of the screen to the activity.
+	// The nodes come first, but leave half of the screen to the users and the activity.
 	nodeRows := len(s.Nodes)
 	if sc.rows > 0 {
-		nodeRows = max(sc.rows-sc.rows/3-len(lines)-3, 2) // 3: an empty line, the header and the total
+		nodeRows = max(sc.rows-sc.rows/2-len(lines)-3, 2) // 3: an empty line, the header and the total
 	}
 	lines = append(append(lines, ""), sc.nodeTable(s.Nodes, nodeRows)...)
 	if slices.ContainsFunc(s.Nodes, func(n topNode) bool { return n.State == "up" && n.Stats == nil }) {
