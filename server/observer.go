@@ -30,7 +30,7 @@ func (o Observer) Load() Load {
 	l := Load{Commands: s.totals.Commands.Load(), Errors: s.totals.Errors.Load(), Clients: s.sessions.Count()}
 	l.MemoryBytes, l.CPUSeconds = s.info.Process()
 	for _, e := range s.table.all {
-		if name := e.cmd.Name; e.stats.Calls.Load() > 0 && name != "wait" && name != "waitaof" && name != "sync" {
+		if e.stats.Calls.Load() > 0 && !e.onlyWaits() {
 			l.Latency.Merge(&e.stats.Latency)
 		}
 	}
@@ -38,6 +38,17 @@ func (o Observer) Load() Load {
 		l.Keys += max(db.Keys, 0)
 	}
 	return l
+}
+
+// Users returns the counts of each user, sorted by name.
+func (o Observer) Users() []stats.UserCount { return o.srv.totals.Users.All() }
+
+// Prefixes returns the prefixes of the keyspace rules.
+func (o Observer) Prefixes() (all [][]byte) {
+	for _, rule := range o.srv.policy.Load().Rules {
+		all = append(all, []byte(rule.Prefix))
+	}
+	return all
 }
 
 // Backlog returns how many connections wait for admission, and how long the oldest waiting command has waited.
