@@ -2,12 +2,15 @@ package conf
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -273,7 +276,7 @@ func parseKeyspaces(text string) ([]KeyspaceRule, error) {
 	}
 	items, err := decodeList[item](text, maxKeyspaceRules)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(unknownRuleField(text), err)
 	}
 	var all []KeyspaceRule
 	seen := map[string]bool{}
@@ -302,6 +305,27 @@ func parseKeyspaces(text string) ([]KeyspaceRule, error) {
 		all = append(all, r)
 	}
 	return all, nil
+}
+
+// unknownRuleField returns the error for the first field that no rule of keyspaces has; nil if there is none. The list of users has no such
+// message, because a mistyped password can turn into the name of a field.
+func unknownRuleField(text string) error {
+	known := []string{"prefix", "level", "read", "write", "sloppy", "cache", "conflict"}
+	var rules []map[string]any
+	_ = yaml.Unmarshal([]byte(text), &rules) // a text of another form has no fields to name
+	for _, rule := range rules {
+		for _, field := range slices.Sorted(maps.Keys(rule)) {
+			if slices.Contains(known, field) {
+				continue
+			}
+			expected := fmt.Sprintf("one of the fields %s in a rule, not %.64q", strings.Join(known, ", "), field)
+			if meant := Closest(field, known); meant != "" {
+				expected += fmt.Sprintf("; did you mean %q?", meant)
+			}
+			return expectedError(expected)
+		}
+	}
+	return nil
 }
 
 // isLifetime reports whether keys of a cache may live so long.

@@ -32,7 +32,7 @@ func (s *session) refreshLogin() {
 
 // checkRights returns the error of a command that the user may not run or queue, and logs the denial. Empty: the user may.
 func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
-	switch s.judge(s.denialContext(), s.nextDB(), e.cmd, args) {
+	switch s.judgeCommand(s.denialContext(), s.nextDB(), e.cmd, args) {
 	case rights.NoDatabase:
 		return resp.ErrNoPermDatabase
 	case rights.NoCommand:
@@ -64,7 +64,7 @@ func (s *session) recheckRights(e *entry, args [][]byte) resp.Error {
 
 // checkQueued is checkRights at EXEC, for a command that will run in db.
 func (s *session) checkQueued(q queued, db uint8) resp.Error {
-	switch s.judge("multi", db, q.e.cmd, q.args) {
+	switch s.judgeCommand("multi", db, q.e.cmd, q.args) {
 	case rights.NoDatabase:
 		return resp.ErrDatabaseLost
 	case rights.NoCommand:
@@ -75,6 +75,15 @@ func (s *session) checkQueued(q queued, db uint8) resp.Error {
 		return resp.RightsChanged("access one of the channels used as arguments")
 	}
 	return s.login.Rights().In(db).CheckPatterns(q.e.cmd, q.args)
+}
+
+// judgeCommand is judge for a command that the client has sent. A denial is in the action log too.
+func (s *session) judgeCommand(context string, db uint8, c *resp.Command, args [][]byte) rights.Reason {
+	reason := s.judge(context, db, c, args)
+	if reason != rights.Allowed {
+		s.logDeniedAction(c)
+	}
+	return reason
 }
 
 // judge returns what the user lacks to run a command, and notes a denial.

@@ -95,7 +95,6 @@ func shutdownCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	case s.srv.opt.OnShutdown == nil:
 		return resp.ErrShutdownFailed.Value()
 	}
-	s.srv.log.Info("a client asked for the shutdown", "client", s.addr)
 	s.srv.shutdownOnce.Do(func() { go s.srv.opt.OnShutdown() })
 	return resp.None() // as in Redis the connection ends without a reply
 }

@@ -85,10 +85,11 @@ func (s *session) authenticate(by, user, password []byte) bool {
 	return true
 }
 
-// noteFailedLogin counts a wrong user or password, and adds it to ACL LOG.
+// noteFailedLogin counts a wrong user or password, and adds it to ACL LOG and the action log.
 func (s *session) noteFailedLogin(by, user string) {
 	s.srv.totals.DeniedAuth.Add(1)
 	s.logDenial(acl.Denial{Reason: "auth", Context: s.denialContext(), Object: by, User: user}, 1)
+	s.logFailedLogin(user)
 }
 
 // logOut returns the session to the state before AUTH.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,10 +14,12 @@ import (
 	"github.com/rondokv/rondo/cluster/snapshot"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/actionlog"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/export"
+	"github.com/rondokv/rondo/server/stats"
 )
 
 // maxExports is how many exports a node runs at the same time. Each takes a processor, and disk space for its largest key.
@@ -36,38 +39,49 @@ func replConfCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	switch bad := s.sync.Check(); {
 	case bad != "":
-		return bad.Value()
+		return s.refuseExport(actionlog.Failed, bad)
 	case !s.login.Rights().ReadsAllKeys(c, args):
-		return errExportKeys.Value()
+		return s.refuseExport(actionlog.Denied, errExportKeys)
 	case s.out.box.IsOpen() || s.feed != nil: // their messages would end up in the file
-		return errExportPushes.Value()
+		return s.refuseExport(actionlog.Failed, errExportPushes)
 	}
 	defer s.srv.exports.Add(-1)
 	if s.srv.exports.Add(1) > maxExports {
-		return errExports.Value()
+		return s.refuseExport(actionlog.Failed, errExports)
 	}
 	if s.out.flush(); s.out.broken {
 		return resp.None()
 	}
-	log, began := s.srv.log.With("client", s.addr, "user", s.login.Name()), time.Now()
 	source := &exportSource{s: s}
 	o := export.Options{Source: source, Client: s.conn, SpoolDir: s.srv.opt.SpoolDir, Version: s.srv.opt.Version}
 	if s.exportsSnapshot() {
 		o.Snapshots = source
 	}
-	log.Info("export started", "level", s.exec.Levels.Current().Read.String(), "snapshot", o.Snapshots != nil)
+	s.logExport(actionlog.Started, fmt.Sprintf("level %s, snapshot %t", s.exec.Levels.Current().Read.String(), o.Snapshots != nil), "")
 	result, err := export.Run(s.sync, o)
 	if err != nil {
-		log.Warn("export failed", "keys", result.Keys, "error", err)
+		s.logExport(actionlog.Failed, fmt.Sprintf("%d keys", result.Keys), err.Error())
 		if !result.Begun {
 			return export.Reply(err)
 		}
 		s.conn.RecordClose(conn.BrokenReply, "its export failed")
 	} else {
-		log.Info("export complete", "keys", result.Keys, "target", result.Target.String(), "took", time.Since(began))
+		s.logExport(actionlog.OK, fmt.Sprintf("%d keys for %s", result.Keys, result.Target.String()), "")
 	}
 	s.out.abort()
 	return resp.None()
+}
+
+func (s *session) refuseExport(outcome actionlog.Outcome, why resp.Error) resp.Value {
+	s.logExport(outcome, "", stats.ErrorCode(string(why)))
+	return why.Value()
+}
+
+func (s *session) logExport(outcome actionlog.Outcome, details, failure string) {
+	e := s.actionEntry("sync", outcome)
+	e.Details = details
+	e.Error = failure
+	actionlog.Write(s.srv.log, e)
 }
 
 // exportsSnapshot reports whether the session's export is a snapshot. A level without a majority must work while no pause is possible, and

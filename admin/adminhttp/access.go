@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/actionlog"
 )
 
 // privilege is what a route demands of its caller. The ACL has no rules for routes, so commands of the same power stand for each route.
@@ -119,11 +120,16 @@ func (c caller) explain(refusal string) error {
 var errNoHeader = errors.New("this request needs the header " + adminapi.Header)
 
 // authorize returns the caller of a POST. If the caller lacks the privilege, it replies with an error and returns false.
+// REQUIRES: the request has passed API.logged.
 func (api *API) authorize(w http.ResponseWriter, r *http.Request, p privilege) (c caller, ok bool) {
 	err := errNoHeader
 	if r.Header.Get(adminapi.Header) != "" {
 		c = api.callerOf(r)
 		err = c.check(p)
+	}
+	actionOf(r).setCaller(c)
+	if err != nil {
+		actionOf(r).end(actionlog.Denied, "")
 	}
 	if state, _ := api.progress(); errors.Is(err, login.ErrStarting) && state != adminapi.StateFormed {
 		http.Error(w, noRingText(state), http.StatusConflict) // waiting would not help
@@ -133,14 +139,15 @@ func (api *API) authorize(w http.ResponseWriter, r *http.Request, p privilege) (
 	return c, err == nil
 }
 
-// requiring returns a handler that lets only callers with a privilege reach next.
+// requiring returns a handler that lets only callers with a privilege reach next, and writes the action log.
 func (api *API) requiring(p privilege, next http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+	guarded := func(w http.ResponseWriter, r *http.Request) {
 		_, ok := api.authorize(w, r, p)
 		if ok {
 			next(w, r)
 		}
 	}
+	return func(w http.ResponseWriter, r *http.Request) { api.logged(w, r, guarded) }
 }
 
 // GuardProfiles lets only operators on this machine reach Go's profiles, which can show keys and the command line.

@@ -1,6 +1,7 @@
 package adminhttp
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -11,10 +12,15 @@ import (
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/backup/repository"
+	"github.com/rondokv/rondo/server/actionlog"
 )
 
 // postBackup handles POST /admin/backup, which begins a backup of all members.
 func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
+	api.logged(w, r, api.beginBackup)
+}
+
+func (api *API) beginBackup(w http.ResponseWriter, r *http.Request) {
 	c, ok := api.authorize(w, r, toBackUp)
 	if !ok {
 		return
@@ -30,13 +36,18 @@ func (api *API) postBackup(w http.ResponseWriter, r *http.Request) {
 	}
 	location := ""
 	if req.To != adminapi.BackupLocal {
-		location, ok = api.backupLocation(w, c, req.To)
+		location, ok = api.backupLocation(w, r, c, req.To)
 		if !ok {
 			return
 		}
 	}
+	actionOf(r).describe(adminapi.BackupRequest{Name: req.Name, To: cmp.Or(location, adminapi.BackupLocal)})
 	api.node.Backups.Prepare(r.Context())
-	refused = r.Context().Err() != nil || api.refuseBackup(w) // the compaction may have taken minutes
+	if r.Context().Err() != nil {
+		actionOf(r).end(actionlog.Failed, "the client has gone")
+		return
+	}
+	refused = api.refuseBackup(w) // the compaction may have taken minutes
 	if refused {
 		return
 	}
@@ -83,7 +94,7 @@ func (api *API) getBackup(w http.ResponseWriter, r *http.Request) {
 
 // backupLocation returns the repository of an authorized request; it is empty if there is none. If the request may not use that
 // repository, it replies with an error and returns false.
-func (api *API) backupLocation(w http.ResponseWriter, c caller, requested string) (location string, ok bool) {
+func (api *API) backupLocation(w http.ResponseWriter, r *http.Request, c caller, requested string) (location string, ok bool) {
 	location, foreign, err := repository.Choose(requested, api.node.BackupTo)
 	if err == nil && location == "" && api.node.EncryptsBackups {
 		err = errors.New("backup.public-keys is set, but a local backup is not encrypted: name a repository with --to, or confirm with --to local")
@@ -96,6 +107,7 @@ func (api *API) backupLocation(w http.ResponseWriter, c caller, requested string
 		err = c.check(toChooseRepository)
 	}
 	if err != nil {
+		actionOf(r).end(actionlog.Denied, "")
 		refuse(w, err)
 		return "", false
 	}
@@ -132,6 +144,8 @@ func (api *API) postRestore(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the node has no setting backup.to: name the repository with --from", http.StatusBadRequest)
 		return
 	}
+	actionOf(r).describe(req)
+	actionOf(r).onlyAsks = req.Step == adminapi.RestorePoll || req.Step == adminapi.RestoreCheck
 	if req.Step == adminapi.RestoreBegin {
 		api.node.Backups.StopPrunes(r.Context())
 	}

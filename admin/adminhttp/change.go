@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/server/actionlog"
 	"github.com/rondokv/rondo/server/routing/topology"
 )
 
@@ -26,6 +27,8 @@ func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
 		return
 	}
+	actionOf(r).describe(o)
+	actionOf(r).onlyAsks = o.Action == "preview"
 	if state, _ := api.progress(); state == adminapi.StateRemoved && o.Action == "leave" && api.namesOnlySelf(o.Leave) {
 		w.Header().Set(adminapi.CodeHeader, adminapi.CodeNoMember)
 	}
@@ -48,10 +51,13 @@ func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
 		err = fmt.Errorf("no outcome within %v; it may still be carried out: look at rondo admin ring status before you repeat it", adminapi.ChangeTimeout)
 	}
 	if err != nil {
+		actionOf(r).end(actionlog.Unknown, err.Error())
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	api.node.Log.Info("order", "action", o.Action, "by", o.By, "outcome", out.Code.String(), "text", out.Text, "epoch", uint64(out.Epoch))
+	if out.Code != epoch.CodeOK {
+		actionOf(r).end(actionlog.Failed, out.Code.String()+": "+out.Text)
+	}
 	reply := adminapi.ChangeReply{OK: out.Code == epoch.CodeOK, Code: out.Code.String(), Text: refusalReason(out), Epoch: uint64(out.Epoch), Figures: planOf(m, out.Figures, c.Changes)}
 	addShortages(ctx, m, reply.Figures)
 	if about != 0 {

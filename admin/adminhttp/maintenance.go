@@ -39,6 +39,7 @@ func requestedPartitions(w http.ResponseWriter, r *http.Request, all int) (parti
 			return nil, false
 		}
 	}
+	actionOf(r).describe(o)
 	if len(o.Partitions) == 0 {
 		for p := range all {
 			o.Partitions = append(o.Partitions, p)

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/tier"
+	"github.com/rondokv/rondo/server/actionlog"
 )
 
 // tierAnswerWithin gives a member the time to sync a change of its mode.
@@ -58,6 +59,7 @@ func (api *API) postTier(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "bad request: "+err.Error(), http.StatusBadRequest)
 		return
 	}
+	actionOf(r).describe(request)
 	q := tierQuestion{Change: true, Recall: r.URL.Path == adminapi.TierRecallPath}
 	if request.Node != "" {
 		id, err := api.tiers().nodeNamed(n.member, request.Node)
@@ -67,7 +69,13 @@ func (api *API) postTier(w http.ResponseWriter, r *http.Request) {
 		}
 		q.Node = member.HexID(id)
 	}
-	writeJSON(w, api.tiers().ask(n.member, q))
+	status := api.tiers().ask(n.member, q)
+	for _, node := range status.Nodes {
+		if node.Refusal != "" {
+			actionOf(r).end(actionlog.Failed, "refused by "+node.Name)
+		}
+	}
+	writeJSON(w, status)
 }
 
 // AnswerTier answers ask.Tier.

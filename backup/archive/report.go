@@ -47,6 +47,8 @@ type Report struct {
 	Replicas []ReplicaCount           `json:"replicas"`
 	Eras     []Period                 `json:"eras"`    // the readings in each era of the clock
 	Flushes  []Flush                  `json:"flushes"` // in its segments
+	// Flushers has the flushes of the node's own clients. Release 0.8 ignores and drops it.
+	Flushers []Flusher `json:"flushers,omitempty"`
 
 	Placements  []Placement `json:"placements,omitempty"`
 	PlacedSince object.HLC  `json:"placed_since,omitempty"` // since when the node notes placements; 0 in a report of release 0.7
@@ -84,6 +86,7 @@ func (r *Report) Clone() *Report {
 	c.Segments, c.Members = maps.Clone(r.Segments), maps.Clone(r.Members)
 	c.Vouched, c.Replicas, c.Eras, c.Flushes = slices.Clone(r.Vouched), slices.Clone(r.Replicas), slices.Clone(r.Eras), slices.Clone(r.Flushes)
 	c.Relied, c.Lost, c.Placements = maps.Clone(r.Relied), slices.Clone(r.Lost), slices.Clone(r.Placements)
+	c.Flushers = slices.Clone(r.Flushers)
 	return &c
 }
 

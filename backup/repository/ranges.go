@@ -60,6 +60,9 @@ func (a *Archive) Ranges() (all []archive.Period) {
 	return archive.Join(all)
 }
 
+// UsersOf is archive.Timeline.UsersOf.
+func (a *Archive) UsersOf(f archive.Flush) []string { return a.timeline.UsersOf(f) }
+
 // Flushes returns the flushes that a restore within a range can undo.
 func (a *Archive) Flushes(p archive.Period) []archive.Flush {
 	return slices.DeleteFunc(slices.Clone(a.timeline.Flushes), func(f archive.Flush) bool { return !p.Has(f.From.Add(0)) })

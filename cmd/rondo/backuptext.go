@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -43,8 +44,9 @@ type rangeRow struct {
 }
 
 type flushRow struct {
-	At        string `json:"at"`
-	Databases []int  `json:"databases"`
+	At        string   `json:"at"`
+	Databases []int    `json:"databases"`
+	Users     []string `json:"users,omitempty"`
 }
 
 type memberRow struct {
@@ -118,7 +120,7 @@ func readingText(h object.HLC) string { return moment.Format(repository.TimeOf(h
 func flushRows(a *repository.Archive, p archive.Period) []flushRow {
 	rows := []flushRow{}
 	for _, f := range a.Flushes(p) {
-		row := flushRow{At: readingText(f.From)}
+		row := flushRow{At: readingText(f.From), Users: a.UsersOf(f)}
 		for db := range f.Databases.All() {
 			row.Databases = append(row.Databases, int(db))
 		}
@@ -142,6 +144,18 @@ func withRanges(rows []backupRow, archives []*repository.Archive) []backupRow {
 	return rows
 }
 
+// usersText quotes the names, which may have any characters. It is empty without users.
+func usersText(users []string) string {
+	if len(users) == 0 {
+		return ""
+	}
+	quoted := make([]string, len(users))
+	for i, name := range users {
+		quoted[i] = strconv.Quote(name)
+	}
+	return "  by " + strings.Join(quoted, ", ")
+}
+
 func archivesText(archives []*repository.Archive) (text string) {
 	for _, a := range archives {
 		for i, p := range a.Ranges() {
@@ -150,7 +164,7 @@ func archivesText(archives []*repository.Archive) (text string) {
 			}
 			text += repository.RangeLine(p) + "\n"
 			for _, f := range flushRows(a, p) {
-				text += "flush       " + f.At + "  " + databasesText(f.Databases) + "\n"
+				text += "flush       " + f.At + "  " + databasesText(f.Databases) + usersText(f.Users) + "\n"
 			}
 		}
 		if a.Live && !a.Growing {

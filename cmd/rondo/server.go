@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -142,8 +143,21 @@ func welcome(info node.Info) string {
 	if cfg.TLSRequired {
 		options += " --tls --cacert ca.crt"
 	}
-	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", options, cliAddress(info.Clients))
+	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", options+cliLogin(cfg), cliAddress(info.Clients))
 	return b.String()
+}
+
+// cliLogin returns the options with which redis-cli logs in. It asks for the password, so that the banner shows none.
+func cliLogin(cfg conf.Config) string {
+	users := cfg.UserList()
+	i := slices.IndexFunc(users, func(u conf.User) bool { return u.Name == "default" })
+	switch {
+	case i >= 0 && users[i].Off:
+		return " --user NAME --askpass"
+	case cfg.RequirePass != "":
+		return " --askpass"
+	}
+	return ""
 }
 
 // adminURL returns the admin port as a browser can open it. A wildcard address becomes the advertised host.

@@ -66,7 +66,7 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 			settled, wrong, reason = 0, true, err.Error()
 		case err == nil && p.Health.Settled():
 			if settled++; settled == settledPolls {
-				return o.print(body, o.healthText(p.Health))
+				return o.print(body, o.healthText(p.Health)+closingText(p.Health))
 			}
 			wrong, reason = false, "the ring has only just become healthy"
 		default:
@@ -75,7 +75,7 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 			if err != nil {
 				reason = err.Error()
 			} else {
-				line = string(p.Health.Verdict) + ": " + strings.Join(p.Health.Reasons, " ")
+				line = waitingText(p.Health)
 				reason = strings.TrimSpace(o.healthText(p.Health))
 			}
 			// The numbers of partitions change at every query, and are no news.
@@ -92,6 +92,23 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 			return fmt.Errorf("interrupted: %s", reason)
 		}
 	}
+}
+
+// waitingText says why a ring that is not settled needs more time. The verdict of a healthy ring would not say that.
+func waitingText(h adminapi.Health) string {
+	cause := string(h.Verdict)
+	if h.Verdict == adminapi.Healthy {
+		cause = "the ring is still changing"
+	}
+	return cause + ": " + strings.Join(h.Reasons, " ")
+}
+
+// closingText ends the report of a settled ring. It is empty if the report only says that all nodes are up.
+func closingText(h adminapi.Health) string {
+	if len(h.Reasons) <= 1 {
+		return ""
+	}
+	return "The wait is over, and you can go on. The notes above do not affect the ring's health.\n"
 }
 
 // ringGoal is the state that a watch waits for. The zero value waits for a ring at rest.
