@@ -83,6 +83,8 @@ func TestConflictRule(t *testing.T) {
 		t.Errorf("%v: %s", err, c.Keyspaces)
 	}
 	for rule, want := range map[string]string{
+		"level: ONE, ttl: 3":            `write, sloppy, cache, conflict in a rule, not "ttl"`,
+		"levl: ONE":                     `not "levl"; did you mean "level"?`,
 		"conflict: merge":               `expected conflict: lww or conflict: siblings for the prefix "a", not "merge"`,
 		"conflict: siblings, cache: 1h": `expected either cache or conflict: siblings for the prefix "a", not both`,
 	} {

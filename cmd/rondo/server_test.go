@@ -2,10 +2,12 @@ package main
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/node"
 )
 
 func TestReloadSeesWhatTheNextStartWould(t *testing.T) {
@@ -30,5 +32,18 @@ func TestReloadSeesWhatTheNextStartWould(t *testing.T) {
 	}
 	if reloader(cmd, conf.Loaded{Config: conf.Config{File: os.DevNull}}, nil) != nil {
 		t.Error("a device is read again")
+	}
+}
+
+func TestBannerLogsIn(t *testing.T) {
+	for want, cfg := range map[string]conf.Config{
+		"redis-cli -p 6379":                       {},
+		"redis-cli --askpass -p 6379":             {RequirePass: "hunter2"},
+		"redis-cli --user NAME --askpass -p 6379": {RequirePass: "hunter2", Users: "[{name: default, off: yes}]"},
+	} {
+		got := welcome(node.Info{Clients: "127.0.0.1:6379", Settings: cfg})
+		if !strings.Contains(got, "Try next: "+want) || strings.Contains(got, "hunter2") {
+			t.Errorf("want %s:\n%s", want, got)
+		}
 	}
 }

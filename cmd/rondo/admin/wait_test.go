@@ -157,3 +157,15 @@ func TestFailuresPrintJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitSaysWhenToGoOn(t *testing.T) {
+	t.Parallel()
+	page := func(changing bool, reasons ...string) adminapi.Ring {
+		return adminapi.Ring{State: adminapi.StateFormed, Health: adminapi.Health{Verdict: adminapi.Healthy, Reasons: reasons, Changing: changing}}
+	}
+	addr := scriptedAdmin(t, page(true, "All 3 nodes are up."), page(false, "New writes cannot be restored yet.", "All 3 nodes are up."))
+	status, out, errs := command(t, nil, "admin", "ring", "wait", "--healthy", "--addr", "http://"+addr)
+	if status != 0 || !strings.HasPrefix(out, "waiting: the ring is still changing: ") || !strings.Contains(out, "up.\nThe wait is over") {
+		t.Errorf("status %d: %s%s", status, out, errs)
+	}
+}
