@@ -9,7 +9,7 @@ import (
 )
 
 func flushAt(seconds int64, db uint8) Flush {
-	at := second(object.Era{}, seconds)
+	at := second(0, seconds)
 	return Flush{Period{at, at}, object.DBSetOf(db)}
 }
 

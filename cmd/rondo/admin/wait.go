@@ -75,7 +75,7 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 			if err != nil {
 				reason = err.Error()
 			} else {
-				line = waitingText(p.Health)
+				line = unsettledText(p.Health)
 				reason = strings.TrimSpace(o.healthText(p.Health))
 			}
 			// The numbers of partitions change at every query, and are no news.
@@ -94,8 +94,8 @@ func (o *adminFlags) waitHealthy(ctx context.Context, timeout time.Duration) err
 	}
 }
 
-// waitingText says why a ring that is not settled needs more time. The verdict of a healthy ring would not say that.
-func waitingText(h adminapi.Health) string {
+// unsettledText says why a ring that is not settled needs more time. The verdict of a healthy ring would not say that.
+func unsettledText(h adminapi.Health) string {
 	cause := string(h.Verdict)
 	if h.Verdict == adminapi.Healthy {
 		cause = "the ring is still changing"
