@@ -56,7 +56,7 @@ func (api *API) postChange(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if out.Code != epoch.CodeOK {
-		actionOf(r).end(actionlog.Failed, out.Code.String()+": "+out.Text)
+		actionOf(r).end(actionlog.Failed, out.Code.String())
 	}
 	reply := adminapi.ChangeReply{OK: out.Code == epoch.CodeOK, Code: out.Code.String(), Text: refusalReason(out), Epoch: uint64(out.Epoch), Figures: planOf(m, out.Figures, c.Changes)}
 	addShortages(ctx, m, reply.Figures)
