@@ -60,13 +60,13 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.logExport(actionlog.Started, fmt.Sprintf("level %s, snapshot %t", s.exec.Levels.Current().Read.String(), o.Snapshots != nil), "")
 	result, err := export.Run(s.sync, o)
 	if err != nil {
-		s.logExport(actionlog.Failed, fmt.Sprintf("%d keys", result.Keys), err.Error())
+		s.logExport(actionlog.Failed, fmt.Sprintf("keys %d", result.Keys), err.Error())
 		if !result.Begun {
 			return export.Reply(err)
 		}
 		s.conn.RecordClose(conn.BrokenReply, "its export failed")
 	} else {
-		s.logExport(actionlog.OK, fmt.Sprintf("%d keys for %s", result.Keys, result.Target.String()), "")
+		s.logExport(actionlog.OK, fmt.Sprintf("keys %d, target %s", result.Keys, result.Target.String()), "")
 	}
 	s.out.abort()
 	return resp.None()

@@ -60,7 +60,7 @@ func (a *action) setCaller(c caller) {
 
 // describe shows a request in the line. REQUIRES: the location of a repository in it was accepted, so it has no password.
 func (a *action) describe(request any) {
-	text, _ := json.Marshal(request) // it was decoded from JSON
+	text, _ := json.Marshal(request)                         // it was decoded from JSON
 	a.entry.Details = strings.TrimPrefix(string(text), "{}") // a request without options has no details
 }
 
