@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server/actionlog"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/executor"
 	"github.com/rondokv/rondo/server/routing/oldmap"
@@ -157,6 +158,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	}
 	s.exec.Tracking.Flushes()
 	var err error
+	began := s.srv.node.Now()
 	m, scope, level := s.presumedMap(oldmap.Forever), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
 	if m.Plain || len(m.Missing) > 0 {
 		err = s.srv.node.FlushFor(m, scope, db, level)
@@ -164,6 +166,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 		err = s.srv.node.Flush(scope, db, level)
 	}
 	s.exec.LogFlush(err == nil)
+	s.noteFlusher(db, began) // a flush that has failed may have emptied some partitions
 	if s.srv.tracker.Clients() > 0 && !s.exec.Topology.Standalone() {
 		s.srv.tracker.Flushed() // this node's replicas may be the last to flush
 	}
@@ -171,6 +174,17 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 		return s.nodeError(err)
 	}
 	return resp.OK()
+}
+
+// noteFlusher gives the continuous backup the user of a flush. db is -1 for all databases.
+func (s *session) noteFlusher(db int, began object.HLC) {
+	dbs := object.DBSet(1<<databases - 1)
+	if db >= 0 {
+		dbs = object.DBSetOf(uint8(db))
+	}
+	if box := s.srv.node.Outbox(); box != nil && box.NoteFlush != nil {
+		box.NoteFlush(actionlog.Shorten(s.login.Name(), actionlog.MaxNameBytes), dbs, began)
+	}
 }
 
 // flushOptionsOK checks the options of FLUSHDB, FLUSHALL, SCRIPT FLUSH and FUNCTION FLUSH.

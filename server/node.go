@@ -47,7 +47,8 @@ type Node interface {
 	WriteStallAt(object.Slot) bool
 	Lateness() uint64
 
-	// Latest returns the clock's latest stamp.
+	// Now reads the clock. Latest returns the clock's latest stamp.
+	Now() object.HLC
 	Latest() object.HLC
 	// SkipClock and MarkBusy serve scripts: see command.Services.
 	SkipClock(present object.HLC, readings int) object.HLC

@@ -206,6 +206,7 @@ func (s *session) account(took int64) {
 			}
 			if e != nil && e.script {
 				s.countCalls(t.Report())
+				s.logScriptFlushes(t.Report(), &t.Reply)
 			}
 			if e != nil && e.hits != command.HitNone {
 				h, m := e.hits.Found(t.Op(), t.Args, &t.Reply)

@@ -53,7 +53,8 @@ type driver struct {
 // rows returns all rows. To serve another command, add a row here; its facts come from package resp. A command or subcommand
 // without a row gets the error that Redis gives for unknown ones.
 func rows() []row {
-	return slices.Concat(connectionRows(), pubsubRows(), keyspaceRows(), adminRows(), containerRows(), scriptRows(), streamRows(), refusedRows())
+	all := slices.Concat(connectionRows(), pubsubRows(), keyspaceRows(), adminRows(), containerRows(), scriptRows(), streamRows(), refusedRows())
+	return withActionLog(all)
 }
 
 // The reasons for refusing commands of Redis, and what to use instead.

@@ -459,6 +459,7 @@ func (x *execution) run() resp.Value {
 		x.planMessage(i)
 	}
 	abort, ok := x.tx.Run(x.s.scriptOptions())
+	x.logFlushes(ok, abort)
 	if !ok {
 		return abort
 	}

@@ -17,6 +17,8 @@ type Outbox struct {
 	Feed, Archive Section
 	// EndArchive makes it durable that the archive loses the records that it holds. It may be nil, and is set before the node runs.
 	EndArchive func() error
+	// NoteFlush gives the archive the user of a flush that began at a reading and has just ended. It may be nil, and is set like EndArchive.
+	NoteFlush func(user string, dbs object.DBSet, began object.HLC)
 
 	archives atomic.Bool
 	wanted   atomic.Bool // see SetArchiveWanted

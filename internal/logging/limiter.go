@@ -14,7 +14,7 @@ import (
 // a line about each node of a failed rack. After a minute with more lines, only 10 are written in the next minute. At the end of such a
 // minute the last line is written too, and its attribute left_out counts the lines that are missing.
 //
-// Debug lines have no limit.
+// Debug lines have no limit. A line with a Budget has the limit of that budget in place of 100.
 //
 // A step that is retried for hours stays below that limit, and would still fill the log. Such a step asks Repeats before it logs.
 // Handshakes does so for failed TLS handshakes.
@@ -44,6 +44,7 @@ type limiter struct {
 type kind struct {
 	level   slog.Level
 	message string
+	budget  Budget
 }
 
 // tally counts the lines of one kind in the current window.
@@ -87,7 +88,7 @@ func (h *Limiter) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelInfo {
 		return h.next.Handle(ctx, r)
 	}
-	passes := h.count(detached(r), h.next)
+	passes := h.count(detached(r), budgetOf(ctx), h.next)
 	if !passes {
 		return nil
 	}
@@ -108,16 +109,16 @@ func detached(r slog.Record) slog.Record {
 }
 
 // count reports whether a line is within the limit, and keeps the line otherwise.
-func (l *limiter) count(r slog.Record, handler slog.Handler) bool {
+func (l *limiter) count(r slog.Record, b Budget, handler slog.Handler) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k := kind{r.Level, r.Message}
+	k := kind{r.Level, r.Message, b}
 	if l.kinds[k] == nil && len(l.kinds) >= maxKinds {
-		k.message = ""
+		k = kind{level: r.Level, budget: Budget{Lines: burst}}
 	}
 	t := l.kinds[k]
 	if t == nil {
-		t = &tally{allowed: burst}
+		t = &tally{allowed: k.budget.Lines}
 		l.kinds[k] = t
 	}
 	t.seen++
@@ -153,7 +154,7 @@ func (l *limiter) nextWindow() (over []*tally) {
 		if t.seen > t.allowed {
 			over = append(over, t)
 		}
-		if t.seen > burst {
+		if t.seen > k.budget.Lines {
 			next[k] = &tally{allowed: trickle}
 		}
 	}

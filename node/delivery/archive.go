@@ -138,6 +138,7 @@ func NewArchive(store *engine.Store, box *outbox.Outbox, o ArchiveOptions) (*Arc
 	}
 	a.setPosition(nil) // without the saved segments, which may be those of an earlier cluster
 	a.report, box.EndArchive = cmp.Or(report, a.report), a.end
+	box.NoteFlush = a.noteFlush
 	box.SetArchives(a.report.Open || a.ceiling == 0 && o.Location != "") // a new member gets writes before it has the cluster's settings
 	return a, err
 }
@@ -407,6 +408,18 @@ func (a *Archive) end() error {
 	}
 	_, err := a.save()
 	return err
+}
+
+// noteFlush implements Outbox.NoteFlush. The next report has the user.
+func (a *Archive) noteFlush(user string, dbs object.DBSet, began object.HLC) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.Core == nil || !a.report.Open {
+		return
+	}
+	ran := archive.Period{From: began, To: max(began, a.Now())}
+	a.report.NoteFlusher(archive.Flusher{Flush: archive.Flush{Period: ran, Databases: dbs}, User: user})
+	a.news.Wrote = max(a.news.Wrote, ran.To) // so the report is not put off as idle
 }
 
 func (a *Archive) current() *archive.Report {

@@ -155,6 +155,16 @@ func TestFlushIsReportedWithItsSegment(t *testing.T) {
 	}
 }
 
+func TestUserOfAFlushIsReported(t *testing.T) {
+	u := newUploader(t, t.TempDir())
+	u.box.NoteFlush("ann", object.DBSetOf(2), u.node.Now())
+	u.must(u.publish(t.Context()))
+	_, report, err := u.repo.Reporter(t.Context(), "ring", u.id)
+	if err != nil || len(report.Flushers) != 1 || report.Flushers[0].User != "ann" {
+		t.Errorf("the repository has %+v: %v", report, err)
+	}
+}
+
 func TestCatalogIsUploadedBeforeTheReport(t *testing.T) {
 	u := newUploader(t, t.TempDir())
 	copies := func(want int) {

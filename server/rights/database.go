@@ -80,6 +80,8 @@ func (d *databases) allow(selected uint8, c *resp.Command, args [][]byte) (at in
 		return d.allowNamed(args, 1)
 	case "flushall":
 		return 0, d.hasAll()
+	case "client|tracking": // a broadcast names the changed keys of all databases
+		return 0, d.hasAll() || !slices.ContainsFunc(args, func(arg []byte) bool { return resp.IsKeyword(arg, "bcast") })
 	case "cluster|countkeysinslot", "cluster|getkeysinslot": // they read database 0, whichever is selected
 		return 0, d.has(0)
 	case "move":

@@ -68,6 +68,9 @@ func TestDecisionsThatRedisLacks(t *testing.T) {
 		{"+@all,~*,db=0", "copy k k db 0 db 1", Verdict{Reason: NoDatabase}},
 		{"+@all,~*,db=0", "copy db 1", Verdict{}},
 		{"+@all,~*,db=1", "at one get k", Verdict{}},
+		{"+@all,~*,db=0", "client|tracking on optin", Verdict{}},
+		{"+@all,~*,db=0", "client|tracking on noloop BCAST", Verdict{Reason: NoDatabase}},
+		{"+@all,~*", "client|tracking on bcast", Verdict{}},
 	} {
 		if got := of(t, c.modifiers).In(0).Check(split(c.command)); got != c.want {
 			t.Errorf("%s: %q: got %+v, want %+v", c.modifiers, c.command, got, c.want)

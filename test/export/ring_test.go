@@ -64,7 +64,7 @@ func TestStops(t *testing.T) {
 	addBallast(t, node.Clients)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if _, err := exportAround(ctx, t, node.Clients, func() { cancel(); awaitLog(t, node, "export failed") }); err == nil {
+	if _, err := exportAround(ctx, t, node.Clients, func() { cancel(); awaitLog(t, node, "action=sync outcome=failed") }); err == nil {
 		t.Error("a cancelled export has succeeded")
 	}
 	file, err := exportAround(t.Context(), t, node.Clients, func() {
