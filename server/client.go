@@ -24,8 +24,8 @@ func clientGetName(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func clientSetName(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	if !validClientName(args[2]) {
-		return resp.ErrClientName.Value()
+	if bad := checkClientName(args[2], resp.ErrClientName); bad != "" {
+		return bad.Value()
 	}
 	s.attrs.setName(string(args[2]))
 	return resp.OK()
@@ -56,8 +56,8 @@ func clientSetInfo(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	default:
 		return resp.LibInfoOption(args[2]).Value()
 	}
-	if !validClientName(args[3]) {
-		return resp.LibInfo(attr).Value()
+	if bad := checkClientName(args[3], resp.LibInfo(attr)); bad != "" {
+		return bad.Value()
 	}
 	s.attrs.mu.Lock()
 	*field = string(args[3])

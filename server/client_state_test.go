@@ -141,3 +141,15 @@ func TestTrackedKeysStayWithinTheMemoryOfClients(t *testing.T) {
 		}
 	})
 }
+
+func TestLongNamesOfClientsAreRefused(t *testing.T) {
+	servertest.RunVirtual(t, "names", func(t *testing.T) {
+		c, longest := servertest.NewServer(t).DialForward(), strings.Repeat("n", 4096)
+		for _, command := range []string{"CLIENT SETNAME", "CLIENT SETINFO LIB-NAME", "CLIENT SETINFO LIB-VER", "HELLO 2 SETNAME"} {
+			if reply := c.Do(append(strings.Fields(command), longest)...); reply.IsError() {
+				t.Errorf("%s: %s", command, reply.Str)
+			}
+			c.Want("-ERR the name of a client or its library may have 4096 bytes at most", append(strings.Fields(command), longest+"n")...)
+		}
+	})
+}

@@ -143,8 +143,8 @@ func (s *session) helloOptions(args [][]byte) (proto int, bad resp.Error) {
 			}
 			i += 2
 		case resp.EqualFold(args[i], "setname") && more >= 1:
-			if !validClientName(args[i+1]) {
-				return 0, resp.ErrClientName
+			if bad := checkClientName(args[i+1], resp.ErrClientName); bad != "" {
+				return 0, bad
 			}
 			s.attrs.setName(string(args[i+1]))
 			i++

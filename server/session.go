@@ -3,6 +3,7 @@ package server
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -222,7 +223,7 @@ type clientAttrs struct {
 	redirects bool
 }
 
-// setName sets the name that CLIENT LIST shows. REQUIRES: validClientName(name).
+// setName sets the name that CLIENT LIST shows. REQUIRES: checkClientName accepts it.
 func (a *clientAttrs) setName(name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -250,14 +251,20 @@ func (a *clientAttrs) reset() {
 	a.name, a.noTouch = "", false
 }
 
-// validClientName reports whether Redis accepts the name of a client: printable ASCII without spaces.
-func validClientName(name []byte) bool {
-	for _, c := range name {
-		if c < '!' || c > '~' {
-			return false
-		}
+// maxClientName limits the name of a client, of its library and of that version. The slow log and ACL LOG keep them too.
+const maxClientName = 4 << 10
+
+const errLongClientName resp.Error = "ERR the name of a client or its library may have 4096 bytes at most"
+
+// checkClientName returns why a name is refused; empty: it is valid. unprintable is the error for anything but printable ASCII without spaces.
+func checkClientName(name []byte, unprintable resp.Error) resp.Error {
+	switch {
+	case len(name) > maxClientName:
+		return errLongClientName
+	case slices.ContainsFunc(name, func(c byte) bool { return c < '!' || c > '~' }):
+		return unprintable
 	}
-	return true
+	return ""
 }
 
 // isLoopback reports whether only this machine can reach the address.
