@@ -23,6 +23,7 @@ const (
 // visitor is the sender of one request.
 type visitor struct {
 	loginNeeded bool
+	openDefault bool          // a login is needed, but the default user would admit the visitor without a password
 	login       *server.Login // nil exactly if refused is set
 	refused     *refusal      // why the visitor may not see keys and clients
 }
@@ -40,7 +41,7 @@ func (c *Console) visitorOf(r *http.Request, now time.Time) visitor {
 	switch {
 	case logins.Needed():
 		if user = c.sessions.find(r.Header.Get(header), now); user == nil || !user.Valid() || !logins.Admits(r.RemoteAddr) {
-			return visitor{loginNeeded: true, refused: &refusal{http.StatusUnauthorized, "Log in first."}}
+			return visitor{loginNeeded: true, openDefault: err == nil, refused: &refusal{http.StatusUnauthorized, "Log in first."}}
 		}
 		return visitor{loginNeeded: true, login: user}
 	case err != nil:
@@ -70,7 +71,8 @@ func loginRefusal(err error) *refusal {
 type sessionReply struct {
 	Starting    bool   `json:"starting"`
 	LoginNeeded bool   `json:"login_needed"`
-	Local       bool   `json:"local"` // the request comes from this machine
+	OpenDefault bool   `json:"open_default"` // as in visitor
+	Local       bool   `json:"local"`        // the request comes from this machine
 	User        string `json:"user,omitempty"`
 	SomeKeys    bool   `json:"some_keys"`         // the user may not read all keys
 	Refusal     string `json:"refusal,omitempty"` // why keys and clients are not shown
@@ -78,7 +80,7 @@ type sessionReply struct {
 
 func (c *Console) session(r *http.Request) (any, *refusal) {
 	v := c.visitorOf(r, time.Now())
-	reply := sessionReply{LoginNeeded: v.loginNeeded, Local: c.node.Gate.IsLocal(r)}
+	reply := sessionReply{LoginNeeded: v.loginNeeded, OpenDefault: v.openDefault, Local: c.node.Gate.IsLocal(r)}
 	if v.refused != nil {
 		reply.Starting, reply.Refusal = v.refused.status == http.StatusServiceUnavailable, v.refused.text
 		return reply, nil

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/server"
@@ -33,8 +34,7 @@ func TestWhileStarting(t *testing.T) {
 	b := newRig(t, true).local()
 	b.srv = nil
 	b.want("starting", 200, 503)
-	var session sessionReply
-	if b.read("session", nil, &session); !session.Starting {
+	if session := b.session(); !session.Starting {
 		t.Errorf("%+v", session)
 	}
 	if status, _ := b.ask("login", credentials("", "")); status != 503 {
@@ -60,14 +60,36 @@ func TestSessionEnds(t *testing.T) {
 	}
 }
 
+// The node runs outside the bubble. Its handlers run in the test's goroutine, and so read the virtual clock.
+func TestLoginEndsAfterTwelveHours(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("ACL", "SETUSER", "default", ">root")
+	synctest.Test(t, func(*testing.T) {
+		first := b.as("default", "root")
+		time.Sleep(12*time.Hour - time.Second)
+		second := b.as("default", "root")
+		if session := first.session(); session.User != "default" {
+			t.Errorf("a second before the end: %+v", session)
+		}
+		time.Sleep(time.Second)
+		first.want("after 12 hours, although it was just used", 401, 401)
+		if ended, later := first.session(), second.session(); ended.User != "" || !ended.LoginNeeded || later.User != "default" {
+			t.Errorf("after 12 hours: %+v; a later login: %+v", ended, later)
+		}
+	})
+}
+
 // A user without a password is protected only by the address and the host of the request.
 func TestLoginWithoutPassword(t *testing.T) {
 	b := newRig(t, true).local()
 	b.do("ACL", "SETUSER", "ann", "on", ">pw")
 	b.want("another user exists", 401, 401)
 	b.as("default", "").want("as the default user", 200, 200)
+	if session := b.session(); !session.OpenDefault {
+		t.Errorf("%+v", session)
+	}
 	for _, stranger := range []browser{{b.rig, elsewhere, b.host, b.token}, {b.rig, b.from, "rebound.example", b.token}} {
-		if status, text := stranger.ask("login", credentials("default", "")); status != 403 {
+		if status, text := stranger.ask("login", credentials("default", "")); status != 403 || stranger.session().OpenDefault {
 			t.Errorf("from %s at %s: %d %s", stranger.from, stranger.host, status, text)
 		}
 	}

@@ -56,7 +56,7 @@ func TestPlaceOfKey(t *testing.T) {
 	if k := b.find(0, `{foo}\x00\xff`); k.Type != "none" {
 		t.Errorf("in another database: %+v", k)
 	}
-	if k := b.find(200, "k"); k.Refusal == "" {
+	if k := b.find(16, "k"); !strings.Contains(k.Refusal, "0 to 15") {
 		t.Errorf("in a database that does not exist: %+v", k)
 	}
 	for _, body := range []map[string]any{{"db": -1}, {"db": 256}, {"key": 7}, {"key": strings.Repeat("k", maxBodyBytes)}} {

@@ -144,6 +144,12 @@ func (b browser) as(user, password string) browser {
 	return b
 }
 
+func (b browser) session() (reply sessionReply) {
+	b.t.Helper()
+	b.read("session", nil, &reply)
+	return reply
+}
+
 func (b browser) find(db int, key string) (reply keyReply) {
 	b.t.Helper()
 	b.read("key", map[string]any{"db": db, "key": key}, &reply)

@@ -1,6 +1,7 @@
 // Hot keys, slow commands and clients of the whole ring.
 import { byId, html, show } from "./dom.js";
 import * as format from "./format.js";
+import { readable } from "./names.js";
 import { foot, note, table } from "./parts.js";
 
 const denials = {
@@ -22,27 +23,32 @@ export function showActivity(activity, model, session) {
       : [rows.length > 0 ? table(label, columns, rows) : note(empty), foot([...remarks, missing].filter(Boolean).join(" "))]);
   };
 
+  const hot = activity.hot_keys?.length;
   panel("hot", "hot_keys", "Hot keys", [
     ["Key", "mono", keyCell],
     ["DB", "number", (k) => String(k.db)],
     ["Requests/s", "number", (k) => format.rate(k.per_second)],
     ["Writes/s", "number medium", (k) => format.rate(k.writes_per_second)],
-  ], "No busy key has been seen yet. Keys are sampled while this page is open.", session.some_keys && "Only keys that your user may read are shown.");
+  ], "No busy key has been seen yet. Keys are sampled while this page is open.",
+  hot > 0 && `The list has the ${format.plural(hot, "busiest key")} of the sample.`, session.some_keys && "Only keys that your user may read are shown.");
 
+  const slow = activity.slow?.length;
   panel("slow", "slow", "Slow commands", [
     ["Time", "nowrap", (s) => format.moment(s.time_ms)],
     ["Duration", "number", (s) => format.micros(s.duration_us)],
-    ["Command", "mono", (s) => clipped(s.args.map(quoted).join(" "))],
-    ["Client", "client wide", (s) => clipped(s.client_name || s.client)],
+    ["Command", "mono", commandCell],
+    ["Client", "client wide", (s) => clipped(readable(s.client_name) || s.client)],
     ["Node", "nowrap medium", (s) => nameOf(s.node)],
-  ], "There are no slow commands to show.", session.some_keys && "Only commands on keys that your user may read are shown.");
+  ], "There are no slow commands to show.",
+  slow > 0 && `The list has ${format.plural(slow, "command")}: only the newest of each node. SLOWLOG GET at a node lists older commands too.`,
+  session.some_keys && "Only commands on keys that your user may read are shown.");
 
   const listed = activity.clients?.length ?? 0;
   panel("clients", "clients", "Clients", [
     ["Address", "nowrap", (c) => c.addr],
-    ["Name", "text", (c) => clipped(c.name)],
-    ["User", "text medium", (c) => c.user],
-    ["Library", "text wide", (c) => clipped(c.library)],
+    ["Name", "text", (c) => clipped(readable(c.name))],
+    ["User", "text medium", (c) => readable(c.user)],
+    ["Library", "text wide", (c) => clipped(readable(c.library))],
     ["Node", "nowrap medium", (c) => nameOf(c.node)],
     ["DB", "number wide", (c) => String(c.db)],
     ["Command", "text", (c) => c.command],
@@ -53,11 +59,25 @@ export function showActivity(activity, model, session) {
   ], "No client is connected.", activity.client_count > listed && `${format.count(listed)} of ${format.count(activity.client_count)} clients are shown.`);
 }
 
-const quoted = (arg) => (arg === "" || /[ "]/.test(arg) ? `"${arg}"` : arg);
-const clipped = (text) => html("span", { class: "clip", title: text }, text);
+const clipped = (text, content = text) => html("span", { class: "clip", title: text }, content);
+
+function quoted(arg) {
+  const mark = arg.includes('"') ? "'" : '"';
+  return /^$|^["']| /.test(arg) ? mark + arg + mark : arg;
+}
+
+// commandCell isolates the arguments, or the browser would swap two that are written from right to left.
+function commandCell({ args, db }) {
+  const words = args.map(readable).map(quoted);
+  return [
+    clipped(words.join(" "), words.map((word, i) => [i > 0 && " ", html("bdi", {}, word)])),
+    html("div", { class: "muted small" }, `database ${db}`),
+  ];
+}
 
 // keyCell is a button that finds the key, unless the node has sent only the start of the key.
 function keyCell({ db, key, key_bytes: size }) {
-  if (key.replace(/\\(x..|.)/g, "?").length < size) return clipped(`${key}…`);
-  return html("button", { type: "button", class: "plain", "data-db": String(db), "data-key": key }, clipped(key || '""'));
+  const name = readable(key);
+  if (key.replace(/\\(x..|.)/g, "?").length < size) return clipped(`${name}…`);
+  return html("button", { type: "button", class: "plain", "data-db": String(db), "data-key": name }, clipped(name || '""'));
 }

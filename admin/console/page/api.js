@@ -1,4 +1,5 @@
 // Requests to the node. The session's token is no cookie, because a browser sends cookies to every port of a host.
+import * as format from "./format.js";
 
 const timeoutMs = 6000;
 let token = "";
@@ -7,6 +8,8 @@ try {
 } catch {
   // The browser forbids storage: the session lasts until the next reload.
 }
+
+export const hasToken = () => token !== "";
 
 export function keepToken(text) {
   token = text;
@@ -37,7 +40,11 @@ export async function ask(route, body) {
   return reply.json();
 }
 
-export const explain = (error) => (error instanceof Refusal ? error.message : "The node did not answer.");
+// attempt is ask, but returns [answer, null] or [null, error].
+export const attempt = (route, body) => ask(route, body).then((answer) => [answer, null], (error) => [null, error]);
+
+// explain names the time, so that its sentence stays true when the node answers again.
+export const explain = (error) => (error instanceof Refusal ? error.message : `The request at ${format.clock(Date.now())} got no answer.`);
 
 // readiness returns what a starting node waits for.
 export async function readiness() {

@@ -1,19 +1,14 @@
-// The four charts, and the totals above the ring.
+// The four charts.
 import { Chart } from "./chart.js";
-import { byId, html, show } from "./dom.js";
+import { byId } from "./dom.js";
 import * as format from "./format.js";
-import { percentile } from "./history.js";
+import { over, percentile, sum, valuesOf } from "./history.js";
 import { colours } from "./model.js";
-import { fact, state } from "./parts.js";
 
 const requests = new Chart(byId("chart-requests"), { title: "Requests", axis: format.short, value: format.rate });
 const latency = new Chart(byId("chart-latency"), { title: "Latency", axis: format.micros, value: format.micros, logarithmic: true });
 const memory = new Chart(byId("chart-memory"), { title: "Memory", axis: format.bytes, value: format.bytes, base: 1024 });
 const disk = new Chart(byId("chart-disk"), { title: "Disk", axis: format.bytes, value: format.bytes, base: 1024 });
-
-const valuesOf = (sample, field) => [...sample.nodes.values()].map((n) => n[field]).filter(Number.isFinite);
-const over = (values, combine) => (values.length > 0 ? combine(values) : null);
-const sum = (values) => values.reduce((a, b) => a + b, 0);
 
 export function showCharts(model, history, selected) {
   const { latest } = history;
@@ -46,31 +41,4 @@ function seriesByNode(members, samples, field, chosen) {
     { name: "mean of the nodes", style: ["ink"], values: across((all) => sum(all) / all.length) },
     ...(chosen ? [{ name: chosen.name, style: ["c1", "dash3"], values: values(chosen) }] : []),
   ];
-}
-
-export function showTotals({ members }, { latest }) {
-  const total = (field) => over(valuesOf(latest, field), sum);
-  const warnIf = (trouble, text) => (trouble ? state("warn", text) : text);
-  const up = members.filter((n) => n.alive).length;
-  show(byId("totals"),
-    fact("Nodes up", warnIf(up < members.length, `${up} of ${members.length}`)),
-    fact("Requests/s", format.rate(total("requests"))),
-    fact("Errors/s", warnIf(total("errors") > Math.max(1, total("requests") / 100), format.rate(total("errors")))),
-    fact("Latency, p99", format.micros(percentile([...latest.nodes.values()], 0.99))),
-    fact("Clients", format.count(total("clients"))),
-    fact("Disk used", format.bytes(total("disk"))),
-    fact("Last backup", lastBackup([...latest.nodes.values()])));
-}
-
-// As in the alert RondoBackupTooOld.
-const oldBackupSeconds = 26 * 3600;
-
-function lastBackup(nodes) {
-  const backups = nodes.map((n) => n.backup).filter(Boolean);
-  if (backups.length === 0) return "–";
-  const age = Math.min(...backups.map((b) => b.age));
-  const when = age < Infinity && `${format.seconds(age)} ago`;
-  if (backups.some((b) => b.failed)) return [state("warn", "Failed"), when && html("small", { class: "muted" }, `last success ${when}`)];
-  if (!when) return "None";
-  return age > oldBackupSeconds && !nodes.some((n) => n.restorable) ? state("warn", when) : when;
 }

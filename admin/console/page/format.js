@@ -25,6 +25,13 @@ export const seconds = known((n) => {
   return s < 172800 ? `${Math.floor(s / 3600)} h` : `${count(Math.floor(s / 86400))} days`;
 });
 
+// names joins the names of nodes with "and" or "or". It only counts the names that would make a sentence long.
+export function names(nodes, word) {
+  const all = nodes.map((n) => n.name);
+  if (all.length > 5) all.splice(4, Infinity, word === "or" ? `one of ${all.length - 4} other nodes` : `${all.length - 4} other nodes`);
+  return [all.slice(0, -1).join(", "), all.at(-1)].filter(Boolean).join(` ${word} `);
+}
+
 // moment is the time of day, or the date if that is not today.
 export function moment(ms) {
   const then = new Date(ms);

@@ -33,7 +33,7 @@ export class History {
 
 const levels = (n) => ({
   memory: n.memory_bytes, memoryLimit: n.memory_limit_bytes, disk: n.disk_bytes, diskFree: n.disk_free_bytes,
-  keys: n.keys, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes, tier: n.tier,
+  keys: n.keys, keysEstimated: n.keys_estimated, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes, tier: n.tier,
   waitMs: n.admission?.wait_ms, waitingClients: n.admission?.waiting_clients,
   restorable: (n.outboxes ?? []).some((o) => o.restorable_age_ms <= 180_000),
   backup: n.backup && { failed: n.backup.failed, age: n.backup.success_ms ? Math.max(0, n.time_ms - n.backup.success_ms) / 1000 : Infinity },
@@ -53,6 +53,10 @@ function rates(before, now) {
     latency: { limits: now.latency.limits_ns, counts }, tierRequests: (tierRequests(now) - tierRequests(before)) / seconds,
   };
 }
+
+export const valuesOf = (sample, field) => [...sample.nodes.values()].map((n) => n[field]).filter(Number.isFinite);
+export const over = (values, combine) => (values.length > 0 ? combine(values) : null);
+export const sum = (values) => values.reduce((a, b) => a + b, 0);
 
 // percentile returns the time in µs within which a share of some nodes' commands ended; null if they ran no command.
 export function percentile(nodes, share) {

@@ -1,25 +1,29 @@
 // Polls the node, and passes the answers to the panels.
 import { showActivity, showNoActivity } from "./activity.js";
-import { Refusal, ask, explain, poll, readiness } from "./api.js";
-import { showCharts, showTotals } from "./charts.js";
+import { Refusal, ask, attempt, explain, poll, readiness } from "./api.js";
+import { showCharts } from "./charts.js";
 import { byId, html, show } from "./dom.js";
 import { History } from "./history.js";
 import { showSession } from "./login.js";
 import { Lookup } from "./lookup.js";
-import { modelOf } from "./model.js";
+import { markUnknown, modelOf } from "./model.js";
 import { showNodes } from "./nodes.js";
+import { showNotice } from "./notice.js";
 import { showRing } from "./ring.js";
 import { showTier } from "./tier.js";
+import { showTotals } from "./totals.js";
 import { showPaused, showSilence, showStarting, showVerdict } from "./verdict.js";
 
 const everyMs = 2000;
 const pastEveryMs = 60_000;
 
+const waitingText = "The page waits for new figures.";
+
 const history = new History();
 const lookup = new Lookup(draw);
 let session = null;
 let model = null; // null until the node has served an overview
-let heardMs = 0;
+let trouble = null; // why the latest sample is old; null while it is fresh
 let selected = null; // the id of the highlighted node
 let polling = false;
 let pastMs = 0; // when the last hour was fetched
@@ -33,6 +37,7 @@ function draw() {
 }
 
 function drawFigures() {
+  showNotice(model, history.latest, trouble);
   showTotals(model, history);
   showNodes(model, history, selected);
   showCharts(model, history, selected);
@@ -47,38 +52,40 @@ async function refresh() {
   try {
     session = await ask("session");
     if (!showSession(session)) return;
-    const fresh = modelOf(await ask("overview"));
+    const fresh = modelOf(await ask("overview"), Date.now());
     showPlace(fresh);
     byId("details").hidden = session.starting;
     if (session.starting) return showStarting(fresh, await readiness());
-    [model, heardMs] = [fresh, Date.now()];
+    model = fresh;
     showVerdict(model);
-    byId("details").classList.remove("stale");
     draw();
     if (!polling) [refreshStats, refreshActivity].forEach((task) => poll(everyMs, task));
     polling = true;
   } catch (error) {
     if (error.status === 401) return; // the next round shows the login form
-    byId("details").classList.add("stale");
-    showSilence(byId("details").hidden ? null : model, heardMs, error instanceof Refusal && error.message);
+    showSilence(byId("details").hidden ? null : model, error instanceof Refusal && error.message);
+    if (model) markUnknown(model);
+    trouble = waitingText;
+    draw();
   } finally {
     pauseIfHidden();
   }
 }
 
-const live = () => !byId("details").hidden && !byId("details").classList.contains("stale");
+const live = () => !byId("details").hidden && !model.unknown;
 
 async function refreshStats() {
   if (!live()) return;
-  const stats = await ask("stats").catch(() => null); // refresh reports a node that does not answer
-  if (!stats) return;
-  history.add(stats, Date.now());
+  const [stats, error] = await attempt("stats");
+  if (stats) history.add(stats, Date.now());
+  trouble = error && explain(error);
   drawFigures();
-  if (history.samples.length === 1 || Date.now() - pastMs > pastEveryMs) await refreshPast();
+  pauseIfHidden();
+  if (stats && (history.samples.length === 1 || Date.now() - pastMs > pastEveryMs)) await refreshPast();
 }
 
 async function refreshPast() {
-  const timeline = await ask("timeline").catch(() => null);
+  const [timeline] = await attempt("timeline");
   if (!timeline) return;
   pastMs = Date.now();
   history.past.add(timeline, pastMs);
@@ -91,9 +98,12 @@ async function refreshActivity() {
   await ask("activity").then((activity) => showActivity(activity, model, session), (error) => showNoActivity(explain(error)));
 }
 
-// The title of a hidden tab must not go on saying HEALTHY.
+// The title of a hidden tab must not go on saying HEALTHY, and its figures are old when it is shown again.
 function pauseIfHidden() {
-  if (document.hidden && byId("login").hidden) showPaused();
+  if (!document.hidden || !byId("login").hidden) return;
+  showPaused();
+  trouble = waitingText;
+  draw();
 }
 
 document.addEventListener("visibilitychange", pauseIfHidden);

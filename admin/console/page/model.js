@@ -5,7 +5,8 @@ export const colours = 6;
 // With more nodes, their numbers do not fit around the ring. It then shows the nodes by rack.
 const labelledNodes = 40;
 
-export function modelOf({ ring, nodes: list, placement }) {
+// modelOf takes an overview that arrived at ms of the browser's clock.
+export function modelOf({ ring, nodes: list, placement }, ms) {
   const seen = new Map((list.nodes ?? []).map((n) => [n.id, n]));
   const nodeOf = (entry, more) => {
     const all = { ...seen.get(entry.id), ...entry };
@@ -25,11 +26,18 @@ export function modelOf({ ring, nodes: list, placement }) {
   const partitions = (placement.owners ?? []).map((owners, id) => partitionOf(id, resolve(owners), placement.moves?.[id] && resolve(placement.moves[id]), ring.stage, placement.loading));
   for (const p of partitions) {
     for (const n of p.owners) n.owns = (n.owns ?? 0) + 1;
+    for (const n of p.needs) n.neededBy = (n.neededBy ?? 0) + 1;
     for (const n of p.gainers) n.gains = (n.gains ?? 0) + 1;
     for (const n of p.losers) n.loses = (n.loses ?? 0) + 1;
   }
   const waiting = others.map((n) => nodeOf(n, { waiting: true })).sort(byName);
-  return { ring, members, racks: members.length > labelledNodes ? racksOf(members) : null, waiting, byId, partitions, self: [...members, ...waiting].find((n) => n.id === list.self) };
+  return { ms, ring, members, racks: members.length > labelledNodes ? racksOf(members) : null, waiting, byId, partitions, self: [...members, ...waiting].find((n) => n.id === list.self) };
+}
+
+// markUnknown is for a model that the node no longer confirms. Any node may have failed or returned since.
+export function markUnknown(model) {
+  for (const part of [model, ...model.members, ...model.waiting]) part.unknown = true;
+  for (const p of model.partitions) p.health = "unknown";
 }
 
 function racksOf(members) {
@@ -40,11 +48,17 @@ function racksOf(members) {
 
 function partitionOf(id, owners, next, stage, loading) {
   const serving = stage === "reading" && next ? next : owners;
-  const up = (list) => list.filter((n) => n.alive && !n.closed?.includes(id)).length;
-  const quorum = [owners, (!loading && next) || owners].every((list) => up(list) > list.length / 2);
+  const lists = [owners, (!loading && next) || owners];
+  const up = (list) => list.filter((n) => n.alive && !n.closed?.includes(id));
+  const quorum = lists.every((list) => up(list).length > list.length / 2);
+  const needed = (list) => {
+    const writable = up(list).filter((n) => !n.unwritable);
+    return writable.length - 1 > list.length / 2 ? [] : writable;
+  };
   return {
     id, owners, next,
-    health: !quorum ? "lost" : up(serving) === serving.length ? "whole" : "short",
+    health: !quorum ? "lost" : up(serving).length === serving.length ? "whole" : "short",
+    needs: new Set(lists.flatMap(needed)), // QUORUM fails without any one of these nodes
     gainers: next?.filter((n) => !owners.includes(n)) ?? [],
     losers: next ? owners.filter((n) => !next.includes(n)) : [],
   };
@@ -59,6 +73,7 @@ function markVersions(members) {
 
 // conditionOf returns the tone and the word for the state of a node.
 export function conditionOf(node) {
+  if (node.unknown) return ["unknown", "Unknown"];
   if (node.waiting) return ["busy", "Waiting"];
   if (node.sickness) return [node.alive ? "warn" : "bad", "Sick"];
   if (!node.alive) return ["bad", node.state === "suspect" ? "Suspect" : "Down"];

@@ -22,10 +22,10 @@ export function showNodes({ ring, members, racks, waiting }, { latest }, selecte
   show(byId("nodes-note"), mixed ? state("warn", "Mixed versions") : members.length > 1 && "select a node to highlight it");
   show(byId("nodes"), table("Nodes", [
     ["Node", "text", (n) => nameCell(n, n.id === selected)],
-    ["State", "", (n) => stateCell(n, figures(n), ring)],
+    ["State", "", (n) => [state(...conditionOf(n)), !n.unknown && stateDetails(n, figures(n), ring)]],
     ["Version", "version", versionCell],
     ["Partitions", "number medium", partitionsCell],
-    ["Keys", "number wide", (n) => format.short(figures(n).keys)],
+    ["Key copies", "number wide", (n) => format.short(figures(n).keys)],
     ["Requests/s", "number medium", (n) => format.rate(figures(n).requests)],
     ["Wait", "number medium", (n) => waitText(figures(n))],
     ["CPU", "number wide", (n) => format.percent(figures(n).cpu)],
@@ -65,10 +65,9 @@ const causes = {
   "cpu-starved": "too little CPU time", "tier-unreachable": "tier unreachable", "catching-up": "catching up",
 };
 
-function stateCell(node, figures, ring) {
+function stateDetails(node, figures, ring) {
   const detail = (text) => text && html("div", { class: "muted small" }, text);
   return [
-    state(...conditionOf(node)),
     detail(node.unwritable || (causes[node.sickness] ?? node.sickness)),
     !node.alive && detail(node.last_heard_ms_ago > 0 && `last heard ${format.seconds(node.last_heard_ms_ago / 1000)} ago`),
     detail(figures.waitMs > longWaitMs && `overloaded: ${format.plural(figures.waitingClients, "client waits", "clients wait")}`),

@@ -36,8 +36,9 @@ function legendOf(partitions) {
     ["whole", "All copies are up", number((p) => p.health === "whole")],
     ["short", "A copy is down", number((p) => p.health === "short")],
     ["lost", "No quorum", number((p) => p.health === "lost")],
+    ["unknown", "State unknown", number((p) => p.health === "unknown")],
     ["moving", "Moving to another node", number((p) => p.next)],
-  ].filter(([style, , n]) => n > 0 || style === "whole");
+  ].filter(([, , n]) => n > 0);
 }
 
 // trackOf returns the inner and outer radius of the track for a copy.
@@ -84,7 +85,7 @@ function label({ node, from, to, middle }) {
 function rackLabel({ name, nodes, up }, number, arcs) {
   const [from, to] = [arcs[0].from, arcs.at(-1).to];
   const faults = nodes.filter((n) => conditionOf(n)[0] === "warn" && n.alive).length;
-  const count = `${up} of ${nodes.length} up`;
+  const count = nodes[0].unknown ? "unknown" : `${up} of ${nodes.length} up`;
   const named = [name, count].filter(Boolean).join(" · ");
   const brief = up < nodes.length ? "×" : faults > 0 ? "!" : "";
   const texts = [faults > 0 && `${named}, ${faults} with a fault`, named, name && name + brief].filter(Boolean);
