@@ -5,6 +5,8 @@ package console
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -14,7 +16,57 @@ import (
 	"github.com/rondokv/rondo/test/harness"
 )
 
-func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
+func TestMain(m *testing.M) {
+	prepare := fillNpmCache
+	if harness.Apart() {
+		prepare = addAddresses
+	}
+	if err := prepare(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(harness.MainApart(m, nil))
+}
+
+// fillNpmCache runs before the tests move to their own network, which has no registry.
+func fillNpmCache() error {
+	dir, err := os.MkdirTemp("", "rondo-console-")
+	if err != nil {
+		return err
+	}
+	if err = installDriver(dir); errors.Is(err, exec.ErrNotFound) {
+		err = nil // startBrowser reports a missing tool
+	}
+	return errors.Join(err, os.RemoveAll(dir))
+}
+
+func installDriver(dir string) error {
+	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {
+		return err
+	}
+	install := exec.Command("npm", "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts")
+	install.Dir = dir
+	if out, err := install.CombinedOutput(); err != nil {
+		return fmt.Errorf("npm ci: %w\n%s", err, out)
+	}
+	return nil
+}
+
+// In the tests' own network, a connection to publicIP comes from visitorIP. So the node and the browser take each other for other machines.
+const publicIP, visitorIP = "192.0.2.1", "192.0.2.7"
+
+func addAddresses() error {
+	ip := exec.Command("ip", "-batch", "-")
+	ip.Stdin = strings.NewReader(fmt.Sprintf(`link set lo up
+addr add %[1]s/32 dev lo
+addr add %[2]s/32 dev lo
+route replace local %[1]s dev lo src %[2]s table local
+`, publicIP, visitorIP))
+	if out, err := ip.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip: %w\n%s", err, out)
+	}
+	return nil
+}
 
 // browser is Chromium with one page. Its steps are those of testdata/driver.js.
 type browser struct {
@@ -26,14 +78,8 @@ type browser struct {
 func startBrowser(t *testing.T) browser {
 	chromium := harness.Tool(t, cmp.Or(os.Getenv("CHROMIUM"), "chromium"))
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata")); err != nil {
-		t.Fatal(err)
-	}
-	install := exec.Command(harness.Tool(t, "npm"), "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts")
-	install.Dir = dir
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("npm ci: %v\n%s", err, out)
-	}
+	harness.Tool(t, "npm")
+	harness.Must(t, installDriver(dir))
 	driver := exec.Command(harness.Tool(t, "node"), "driver.js", chromium, os.Getenv("SCREENSHOTS"))
 	driver.Dir, driver.Stderr = dir, os.Stderr
 	in, err := driver.StdinPipe()

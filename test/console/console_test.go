@@ -18,7 +18,16 @@ const password = "correct horse"
 func TestConsole(t *testing.T) {
 	b := startBrowser(t)
 	b.run("Ring", testRing)
+	b.run("NodeDown", testNodeDown)
 	b.run("Standalone", testStandalone)
+	b.run("Names", testNames)
+	b.run("SlowLookup", testSlowLookup)
+	b.run("FailedRequests", testFailedRequests)
+	b.run("HiddenTab", testHiddenTab)
+	b.run("Users", testUsers)
+	b.run("Logins", testLogins)
+	b.run("TLS", testTLS)
+	b.run("OtherMachine", testOtherMachine)
 	testenv.FullOnly(t, "Waiting", func() {
 		b.run("Waiting", testWaiting)
 	})
@@ -52,7 +61,9 @@ func testRing(t *testing.T, b browser) {
 	must(t, c, "ACL", "SETUSER", "app", "on", ">secret", "~cart:*", "+@read")
 	must(t, c, "AT", "ALL", "HSET", "cart:7", "user", "ann", "items", `["kettle","tea"]`, "total", "42.50")
 	must(t, c, "AT", "ALL", "EXPIRE", "cart:7", "3600")
-	startLoad(t, ring.Nodes)
+	must(t, c, "SELECT", "3")
+	must(t, c, "AT", "ALL", "SET", "theme", "dark")
+	must(t, c, "SELECT", "0")
 
 	b.do("open", consoleOf(first))
 	b.logIn("app", "wrong")
@@ -73,6 +84,14 @@ func testRing(t *testing.T, b browser) {
 
 	b.logIn("", password)
 	b.see("#verdict h1", "HEALTHY")
+	b.see("#totals dd:text-is('2') small", "in all databases")
+	b.find("cart:8")
+	b.see("#found", "There is no key cart:8 in database 0.")
+	b.want("3", "count", "#found .replicas li")
+	b.want("0", "count", "#found .state")
+	b.do("scene", "no-key")
+
+	startLoad(t, ring.Nodes)
 	b.see("#nodes td:nth-child(7)", "none")
 	b.see("#hot", "product:0")
 	b.see("#clients", "web-3")
@@ -111,6 +130,12 @@ func testRing(t *testing.T, b browser) {
 	b.see("#verdict code", "rondo admin")
 	b.see("#verdict code", " --addr http://"+first.Admin)
 	b.see("#ring:not(:has(.band.lost))", "")
+	b.see("#verdict", "Clients are still served")
+	b.see("#verdict", "fails next, QUORUM fails for up to")
+	b.see("#totals div:has-text('Disk used')", "on 3 of 4 nodes")
+	b.see("#totals div:has-text('Keys')", "estimated")
+	b.see("#totals-note", "No figures from rondo3")
+	b.see("#users", "No usage figures from rondo3")
 	b.do("scene", "degraded")
 
 	ring.Nodes[1].Kill()
@@ -123,9 +148,49 @@ func testRing(t *testing.T, b browser) {
 	first.Kill()
 	b.see("#verdict h1", "NO ANSWER")
 	b.see("#details.stale", "")
+	b.see("#notice", "No answer from this node since")
+	b.want("true", "inView", "#notice")
+	b.want("4", "count", "#nodes .state:text-is('Unknown')")
+	b.want("0", "count", "#ring .band:not(.unknown, .moving)")
 	b.see(fmt.Sprintf("#verdict a[href=%q]", consoleOf(joiner)), "rondo4")
 	b.do("scene", "no-answer")
 	b.clean("net::ERR_CONNECTION", "net::ERR_EMPTY_RESPONSE")
+}
+
+// testNodeDown follows a node of three that fails and returns, and then the node that serves the page.
+func testNodeDown(t *testing.T, b browser) {
+	ring := harness.StartRing(t, 3, harness.Options{Named: true})
+	first, last := ring.Nodes[0], ring.Nodes[2]
+	c := harness.Dial(t, first.Forward)
+	for i := range 25 {
+		must(t, c, "AT", "ALL", "SET", fmt.Sprint("key:", i), "value")
+	}
+	b.do("open", consoleOf(first))
+	b.do("resize", 1000)
+	b.see("#totals dd:text-is('25') small", "in all databases")
+
+	last.Kill()
+	b.see("#verdict", "Clients are still served: every key has enough copies for QUORUM. If rondo1 or rondo2 fails next, QUORUM fails for all keys.")
+	b.see("#totals div:has-text('Disk used')", "on 2 of 3 nodes")
+	b.see("#totals dd:text-is('25') small", "estimated")
+	b.find("absent")
+	b.see("#found", "The lookup found no key absent")
+	b.see("#found", "Not all replicas answered")
+	b.do("scene", "one-of-three")
+	last.Start()
+	b.see("#found", "There is no key absent")
+	b.see("#totals:not(:has-text('of 3 nodes'))", "3 of 3")
+	b.clean()
+
+	first.Kill()
+	b.see("#notice", "No answer from this node")
+	b.find("key:1")
+	b.see("#found", "got no answer")
+	first.Start()
+	b.see("#found pre", "value")
+	b.see("#details:not(.stale, .old-figures)", "")
+	b.see("body:not(:has-text('no answer'))", "HEALTHY")
+	b.clean("/readyz", "net::ERR_CONNECTION", "net::ERR_EMPTY_RESPONSE")
 }
 
 func testStandalone(t *testing.T, b browser) {
@@ -159,9 +224,6 @@ func testStandalone(t *testing.T, b browser) {
 	b.do("press", "#theme", "Enter")
 	b.do("press", "#theme", "Enter")
 	b.want(`"dark"`, "evaluate", "getComputedStyle(document.body).colorScheme")
-	b.do("hide", true)
-	b.see("#verdict h1", "PAUSED")
-	b.want("[0,1]", "evaluate", pollingTest)
 	b.want("[null,50,null,null,50,null,null,50]", "evaluate", historyTest)
 	b.clean()
 
@@ -207,19 +269,6 @@ func testStandalone(t *testing.T, b browser) {
 	b.do("scene", "login-plain")
 	b.clean("401")
 }
-
-// pollingTest counts the runs of a task while the tab is hidden, and after it is shown again.
-const pollingTest = `import("/console/api.js").then(async ({ poll }) => {
-	let runs = 0;
-	const turn = () => new Promise((done) => setTimeout(done));
-	poll(3600_000, async () => runs++);
-	await turn();
-	const hidden = runs;
-	delete document.hidden;
-	document.dispatchEvent(new Event("visibilitychange"));
-	await turn();
-	return [hidden, runs];
-})`
 
 // historyTest returns the rates of a node that works, is down, returns, and restarts with a counter that has already overtaken the old one.
 const historyTest = `import("/console/history.js").then(({ History }) => {

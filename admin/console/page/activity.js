@@ -67,11 +67,11 @@ function quoted(arg) {
 }
 
 // commandCell isolates the arguments, or the browser would swap two that are written from right to left.
-function commandCell({ args, db }) {
+function commandCell({ args, db, user }) {
   const words = args.map(readable).map(quoted);
   return [
     clipped(words.join(" "), words.map((word, i) => [i > 0 && " ", html("bdi", {}, word)])),
-    html("div", { class: "muted small" }, `database ${db}`),
+    html("div", { class: "muted small" }, `database ${db}`, user && ` · user ${readable(user)}`),
   ];
 }
 

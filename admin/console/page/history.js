@@ -9,6 +9,7 @@ export class History {
   // Oldest first: { ms, nodes: Map from id to figures }. A node that did not answer is not in the map.
   samples = [];
   past = new Past();
+  users = new Map(); // by id: the node's latest usage by user. The samples would grow too large with it
   #counters = new Map(); // by id: the node's last answer
 
   get latest() {
@@ -21,11 +22,13 @@ export class History {
       this.#counters.clear();
     }
     const answers = (stats.nodes ?? []).filter((n) => !n.starting);
-    const nodes = new Map(answers.map((now) => {
+    const renew = (last, figuresOf) => new Map(answers.map((now) => {
       const before = this.#counters.get(now.id);
       const repeated = before?.incarnation === now.incarnation && before.uptime_seconds === now.uptime_seconds;
-      return [now.id, repeated ? this.latest.nodes.get(now.id) : { ...levels(now), ...rates(before, now) }];
+      return [now.id, repeated ? last.get(now.id) : figuresOf(before, now)];
     }));
+    const nodes = renew(this.latest.nodes, (before, now) => ({ ...levels(now), ...rates(before, now) }));
+    this.users = renew(this.users, usageOf);
     this.#counters = new Map(answers.map((n) => [n.id, n]));
     this.samples = [...this.samples.filter((s) => s.ms > ms - keepMs && s.ms < ms), { ms, nodes }];
   }
@@ -52,6 +55,20 @@ function rates(before, now) {
     requests: change("commands") / seconds, errors: change("errors") / seconds, cpu: change("cpu_seconds") / seconds,
     latency: { limits: now.latency.limits_ns, counts }, tierRequests: (tierRequests(now) - tierRequests(before)) / seconds,
   };
+}
+
+// usageOf returns the figures of a node's users; null if the node has run commands, but does not count them by user.
+function usageOf(before, now) {
+  if (!now.users) return now.commands > 0 ? null : [];
+  const seconds = rates(before, now) ? now.uptime_seconds - before.uptime_seconds : NaN;
+  const earlier = new Map(before?.users?.map((u) => [u.name, u]));
+  return now.users.map((user) => {
+    const rate = (field) => {
+      const change = user[field] - (earlier.get(user.name)?.[field] ?? 0);
+      return change < 0 ? NaN : change / seconds;
+    };
+    return { name: user.name, commands: user.commands, requests: rate("commands"), received: rate("bytes_in"), sent: rate("bytes_out"), busy: rate("seconds") };
+  });
 }
 
 export const valuesOf = (sample, field) => [...sample.nodes.values()].map((n) => n[field]).filter(Number.isFinite);

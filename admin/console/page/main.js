@@ -12,6 +12,7 @@ import { showNotice } from "./notice.js";
 import { showRing } from "./ring.js";
 import { showTier } from "./tier.js";
 import { showTotals } from "./totals.js";
+import { showUsers } from "./users.js";
 import { showPaused, showSilence, showStarting, showVerdict } from "./verdict.js";
 
 const everyMs = 2000;
@@ -42,6 +43,7 @@ function drawFigures() {
   showNodes(model, history, selected);
   showCharts(model, history, selected);
   showTier(model, history, selected);
+  showUsers(model, history);
 }
 
 function showPlace({ ring, self }) {

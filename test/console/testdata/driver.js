@@ -14,12 +14,13 @@ const browser = await chromium.launch({
 });
 let page;
 let problems = [];
+const held = [];
 
 const settle = () => page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => requestAnimationFrame(done)))));
 
 async function newPage(url) {
   await page?.context().close();
-  page = await (await browser.newContext({ viewport: desk })).newPage();
+  page = await (await browser.newContext({ viewport: desk, ignoreHTTPSErrors: true })).newPage();
   page.setDefaultTimeout(60_000);
   // Without screenshots, the page's pauses are short, so that the test ends soon.
   if (!screenshots) await page.addInitScript(() => {
@@ -55,14 +56,29 @@ const steps = {
       throw new Error(`${error.message}\nThe page says:\n${await page.innerText("body")}\n${problems.join("\n")}`);
     }
   },
+  // inView reports whether an element is wholly in the window, at the top and in the middle of the page.
+  inView: (selector) => page.locator(selector).evaluate((element) => [0, document.body.scrollHeight / 3].every((y) => {
+    scrollTo(0, y);
+    const { top, bottom } = element.getBoundingClientRect();
+    return top >= 0 && Math.floor(bottom) <= innerHeight;
+  })),
+  resize: (width) => page.setViewportSize({ ...desk, width }),
+
+  // fail and hold disturb the requests to a route of the console, until restore lets the held requests go on.
+  fail: (name) => page.route(`**/console/api/${name}`, (route) => route.abort()).then(() => {}),
+  hold: (name) => page.route(`**/console/api/${name}`, (route) => held.push(route)).then(() => {}),
+  async restore() {
+    await Promise.all(held.splice(0).map((route) => route.continue()));
+    await page.unrouteAll();
+  },
   // problems returns the errors and foreign requests since the last call.
   problems: () => problems.splice(0),
 
-  // scene checks that the page fits a phone, and takes screenshots.
+  // scene checks that the page fits a phone, and takes screenshots. With a notice, they show only the window.
   async scene(name) {
     const shoot = async (variant) => {
       await settle();
-      if (screenshots) await page.screenshot({ path: `${screenshots}/${name}-${variant}.png`, fullPage: true });
+      if (screenshots) await page.screenshot({ path: `${screenshots}/${name}-${variant}.png`, fullPage: !(await page.isVisible("#notice .state")) });
     };
     for (const colorScheme of screenshots ? ["dark", "light"] : []) {
       await page.emulateMedia({ colorScheme });
