@@ -67,10 +67,10 @@ func testTLS(t *testing.T, b browser) {
 
 	b.do("open", "about:blank")
 	n.Stop()
-	n.StartWith("--tls.admin-required", "yes")
+	n.StartWith("--tls.admin-required=yes")
 	b.do("open", plain)
 	b.want(fmt.Sprintf("%q", secure), "evaluate", "location.href")
-	b.see("#whoami, #login", "")
+	b.see("#login:has(#login-plain[hidden])", "")
 	b.clean("request to " + secure)
 }
 

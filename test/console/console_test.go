@@ -109,6 +109,7 @@ func testRing(t *testing.T, b browser) {
 	for i := range 200 { // enough data for a move that lasts
 		must(t, c, "SET", fmt.Sprint("image:", i), strings.Repeat(fmt.Sprint(i*7919), 3000))
 	}
+	o.Flags = append(o.Flags, "--requirepass", password)
 	joiner := ring.Join(t, "rondo4", o)
 	b.see("#nodes tr:has-text('Waiting')", "rondo4")
 	b.do("scene", "applicant")

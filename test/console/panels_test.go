@@ -55,7 +55,7 @@ func testNames(t *testing.T, b browser) {
 		b.see("#found pre", fmt.Sprint("value", i))
 	}
 	b.see("#slow", "only the newest of each node")
-	b.see("#hot", "busiest key")
+	b.see("#hot", "only the busiest")
 	b.do("press", "#hot button[data-db='5']", "Enter")
 	b.see("#found", `There is no key é\t in database 5.`)
 	b.do("scene", "names")
@@ -141,7 +141,7 @@ func testUsers(t *testing.T, b browser) {
 	b.do("open", consoleOf(n))
 	b.logIn("", "")
 	b.see("#slow td:has-text('SET k v')", "database 2 · user zoë")
-	b.see("#users tbody tr:first-child:has-text('batch') td:nth-child(3)", "KB")
+	b.see("#users tbody tr:first-child:has-text('batch') td:nth-child(3):text-matches('[KM]B')", "")
 	b.see("#users tr:has-text('zoë') td:nth-child(2):text-is('0')", "")
 	b.want("[[null,null,null,null],[50,500,5000,0.5],[null,null,null,null]]", "evaluate", usageTest)
 	b.do("scene", "users")

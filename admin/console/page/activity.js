@@ -30,7 +30,7 @@ export function showActivity(activity, model, session) {
     ["Requests/s", "number", (k) => format.rate(k.per_second)],
     ["Writes/s", "number medium", (k) => format.rate(k.writes_per_second)],
   ], "No busy key has been seen yet. Keys are sampled while this page is open.",
-  hot > 0 && `The list has the ${format.plural(hot, "busiest key")} of the sample.`, session.some_keys && "Only keys that your user may read are shown.");
+  hot > 0 && `The list has ${format.plural(hot, "key")}: only the busiest.`, session.some_keys && "Only keys that your user may read are shown.");
 
   const slow = activity.slow?.length;
   panel("slow", "slow", "Slow commands", [
