@@ -43,10 +43,10 @@ func must(t *testing.T, c *harness.Conn, command ...string) {
 }
 
 // admit lets the waiting nodes join.
-func admit(t *testing.T, member *harness.Node) {
+func admit(t *testing.T, member *harness.Node, flags ...string) {
 	t.Helper()
 	for _, command := range []string{"plan", "commit"} {
-		if _, err := member.Run("admin", "ring", command); err != nil {
+		if _, err := member.Run(append([]string{"admin", "ring", command}, flags...)...); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -113,7 +113,7 @@ func testRing(t *testing.T, b browser) {
 	joiner := ring.Join(t, "rondo4", o)
 	b.see("#nodes tr:has-text('Waiting')", "rondo4")
 	b.do("scene", "applicant")
-	admit(t, first)
+	admit(t, first, "--password", password)
 	b.see("#nodes tr:has(progress)", "rondo4")
 	b.see("#ring .arrow", "")
 	b.see("#ring [data-kind=moving]", "768")
