@@ -132,7 +132,7 @@ func testRing(t *testing.T, b browser) {
 	b.see("#verdict code", " --addr http://"+first.Admin)
 	b.see("#ring:not(:has(.band.lost))", "")
 	b.see("#verdict", "Clients are still served")
-	b.see("#verdict", "fails next, QUORUM fails for up to")
+	b.see("#verdict", "fails next, QUORUM fails for")
 	b.see("#totals div:has-text('Disk used')", "on 3 of 4 nodes")
 	b.see("#totals div:has-text('Keys')", "estimated")
 	b.see("#totals-note", "No figures from rondo3")
@@ -226,6 +226,7 @@ func testStandalone(t *testing.T, b browser) {
 	b.do("press", "#theme", "Enter")
 	b.want(`"dark"`, "evaluate", "getComputedStyle(document.body).colorScheme")
 	b.want("[null,50,null,null,50,null,null,50]", "evaluate", historyTest)
+	b.want(`["That stays true if one more node fails.","If b or c fails next, QUORUM fails for up to 1 of 2 partitions."]`, "evaluate", outlookTest)
 	b.clean()
 
 	sizes := []struct{ nodes, partitions int }{{12, 1024}, {40, 4096}}
@@ -270,6 +271,15 @@ func testStandalone(t *testing.T, b browser) {
 	b.do("scene", "login-plain")
 	b.clean("401")
 }
+
+// outlookTest returns what the next failure would do to five nodes, of which the first is down: with five copies, and with three.
+const outlookTest = `Promise.all([import("/console/model.js"), import("/console/verdict.js")]).then(([{ modelOf }, { showVerdict }]) =>
+	[[[0, 1, 2, 3, 4]], [[0, 1, 2], [2, 3, 4]]].map((owners) => {
+		const ids = [..."abcde"];
+		const ring = { members: ids.map((id) => ({ id, alive: id !== "a" })), health: { verdict: "DEGRADED" } };
+		showVerdict(modelOf({ ring, nodes: {}, placement: { members: ids, owners } }));
+		return document.querySelector("#verdict p").textContent.split("QUORUM. ")[1];
+	}))`
 
 // historyTest returns the rates of a node that works, is down, returns, and restarts with a counter that has already overtaken the old one.
 const historyTest = `import("/console/history.js").then(({ History }) => {

@@ -36,7 +36,7 @@ export function showActivity(activity, model, session) {
   panel("slow", "slow", "Slow commands", [
     ["Time", "nowrap", (s) => format.moment(s.time_ms)],
     ["Duration", "number", (s) => format.micros(s.duration_us)],
-    ["Command", "mono", commandCell],
+    ["Command", "text", commandCell],
     ["Client", "client wide", (s) => clipped(readable(s.client_name) || s.client)],
     ["Node", "nowrap medium", (s) => nameOf(s.node)],
   ], "There are no slow commands to show.",
@@ -70,7 +70,7 @@ function quoted(arg) {
 function commandCell({ args, db, user }) {
   const words = args.map(readable).map(quoted);
   return [
-    clipped(words.join(" "), words.map((word, i) => [i > 0 && " ", html("bdi", {}, word)])),
+    html("div", { class: "mono" }, clipped(words.join(" "), words.map((word, i) => [i > 0 && " ", html("bdi", {}, word)]))),
     html("div", { class: "muted small" }, `database ${db}`, user && ` · user ${readable(user)}`),
   ];
 }

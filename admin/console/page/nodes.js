@@ -25,7 +25,7 @@ export function showNodes({ ring, members, racks, waiting }, { latest }, selecte
     ["State", "", (n) => [state(...conditionOf(n)), !n.unknown && stateDetails(n, figures(n), ring)]],
     ["Version", "version", versionCell],
     ["Partitions", "number medium", partitionsCell],
-    ["Key copies", "number wide", (n) => format.short(figures(n).keys)],
+    ["Keys", "number wide", (n) => format.short(figures(n).keys)],
     ["Requests/s", "number medium", (n) => format.rate(figures(n).requests)],
     ["Wait", "number medium", (n) => waitText(figures(n))],
     ["CPU", "number wide", (n) => format.percent(figures(n).cpu)],
