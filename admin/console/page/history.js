@@ -9,6 +9,7 @@ export class History {
   // Oldest first: { ms, nodes: Map from id to figures }. A node that did not answer is not in the map.
   samples = [];
   past = new Past();
+  users = new Map(); // by id: the node's latest usage by user. The samples would grow too large with it
   #counters = new Map(); // by id: the node's last answer
 
   get latest() {
@@ -21,11 +22,13 @@ export class History {
       this.#counters.clear();
     }
     const answers = (stats.nodes ?? []).filter((n) => !n.starting);
-    const nodes = new Map(answers.map((now) => {
+    const renew = (last, figuresOf) => new Map(answers.map((now) => {
       const before = this.#counters.get(now.id);
       const repeated = before?.incarnation === now.incarnation && before.uptime_seconds === now.uptime_seconds;
-      return [now.id, repeated ? this.latest.nodes.get(now.id) : { ...levels(now), ...rates(before, now) }];
+      return [now.id, repeated ? last.get(now.id) : figuresOf(before, now)];
     }));
+    const nodes = renew(this.latest.nodes, (before, now) => ({ ...levels(now), ...rates(before, now) }));
+    this.users = renew(this.users, usageOf);
     this.#counters = new Map(answers.map((n) => [n.id, n]));
     this.samples = [...this.samples.filter((s) => s.ms > ms - keepMs && s.ms < ms), { ms, nodes }];
   }
@@ -33,7 +36,7 @@ export class History {
 
 const levels = (n) => ({
   memory: n.memory_bytes, memoryLimit: n.memory_limit_bytes, disk: n.disk_bytes, diskFree: n.disk_free_bytes,
-  keys: n.keys, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes, tier: n.tier,
+  keys: n.keys, keysEstimated: n.keys_estimated, clients: n.clients, uptime: n.uptime_seconds, hintBytes: n.hints_pending_bytes, tier: n.tier,
   waitMs: n.admission?.wait_ms, waitingClients: n.admission?.waiting_clients,
   restorable: (n.outboxes ?? []).some((o) => o.restorable_age_ms <= 180_000),
   backup: n.backup && { failed: n.backup.failed, age: n.backup.success_ms ? Math.max(0, n.time_ms - n.backup.success_ms) / 1000 : Infinity },
@@ -53,6 +56,24 @@ function rates(before, now) {
     latency: { limits: now.latency.limits_ns, counts }, tierRequests: (tierRequests(now) - tierRequests(before)) / seconds,
   };
 }
+
+// usageOf returns the figures of a node's users; null if the node has run commands, but does not count them by user.
+function usageOf(before, now) {
+  if (!now.users) return now.commands > 0 ? null : [];
+  const seconds = rates(before, now) ? now.uptime_seconds - before.uptime_seconds : NaN;
+  const earlier = new Map(before?.users?.map((u) => [u.name, u]));
+  return now.users.map((user) => {
+    const rate = (field) => {
+      const change = user[field] - (earlier.get(user.name)?.[field] ?? 0);
+      return change < 0 ? NaN : change / seconds;
+    };
+    return { name: user.name, commands: user.commands, requests: rate("commands"), received: rate("bytes_in"), sent: rate("bytes_out"), busy: rate("seconds") };
+  });
+}
+
+export const valuesOf = (sample, field) => [...sample.nodes.values()].map((n) => n[field]).filter(Number.isFinite);
+export const over = (values, combine) => (values.length > 0 ? combine(values) : null);
+export const sum = (values) => values.reduce((a, b) => a + b, 0);
 
 // percentile returns the time in µs within which a share of some nodes' commands ended; null if they ran no command.
 export function percentile(nodes, share) {
