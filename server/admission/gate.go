@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -35,6 +34,8 @@ const (
 	lookAfter = 10 * time.Millisecond
 	// generations is in how many steps a ticket ages. A step lasts a quarter of the operation timeout.
 	generations = 3
+	// activeFor is how long a user stays active at least, after its last work has begun.
+	activeFor = time.Second
 )
 
 // Cost is the size of some operations.
@@ -54,10 +55,13 @@ func (c Cost) Plus(o Cost) Cost { return Cost{c.Places + o.Places, c.Bytes + o.B
 
 // Ticket is the part of one connection in a Gate. The zero Ticket holds nothing. Only one goroutine may use it at a time.
 type Ticket struct {
+	// User names the user whose share the next work takes.
+	User string
 	// Slots must be set to the slots of Bulk work before Enter.
 	Slots []object.Slot
 
 	cost       Cost
+	user       *user         // of queue
 	queue      *queue        // nil: the ticket neither waits nor runs
 	since      time.Duration // when it began to wait, or to run
 	generation int64
@@ -71,53 +75,10 @@ type Ticket struct {
 // Held reports whether the ticket was admitted, and has not left.
 func (t *Ticket) Held() bool { return t.queue != nil }
 
-// The queues. They get equal parts of the places, so no kind of client waits behind all clients of another kind.
-const (
-	single  = iota // a command on one key that has arrived alone
-	few            // under manyPlaces, as in the requests of an application
-	many           // bulk loads, and commands on many keys
-	bulk           // arguments of bulkBytes or more
-	delayed        // the connections whose last work was stuck
-	parked         // tickets from the front of bulk that have met a write stall. They return there, and never start from here
-	queueCount
-)
-
-// queue holds waiting tickets, and counts the places of the tickets that have passed it.
-type queue struct {
-	first, last *Ticket
-	taken       [generations]int // by generation
-}
-
-func (q *queue) push(t *Ticket) {
-	if q.first == nil {
-		q.first = t
-	} else {
-		q.last.next = t
-	}
-	q.last = t
-}
-
-func (q *queue) pop() *Ticket {
-	t := q.first
-	q.first, t.next = t.next, nil
-	if q.first == nil {
-		q.last = nil
-	}
-	return t
-}
-
-// prepend moves the tickets of another queue to the front. REQUIRES: it has some.
-func (q *queue) prepend(from *queue) {
-	from.last.next = q.first
-	q.first, q.last = from.first, cmp.Or(q.last, from.last)
-	from.first, from.last = nil, nil
-}
-
-func (q *queue) places() (n int) {
-	for _, taken := range q.taken {
-		n += taken
-	}
-	return n
+// end makes the ticket one that neither waits nor runs.
+func (t *Ticket) end() {
+	t.user.tickets--
+	t.user, t.queue = nil, nil
 }
 
 // Gate admits the work of one node. Any goroutine may use it.
@@ -130,11 +91,15 @@ type Gate struct {
 	step     time.Duration // of a generation
 
 	mu         sync.Mutex
-	queues     [queueCount]queue
+	users      []*user // the active users
+	byName     map[string]*user
+	taken      taken // the sum over the users
 	limit      limit
 	generation int64
 	lateness   uint64 // Options.Lateness, as last seen
 	lastLeft   time.Duration
+	swept      time.Duration // when the idle users were last removed
+	anyParked  bool
 	unparked   time.Duration // when the parked tickets last returned to their queue
 	timer      *time.Timer   // runs while tickets wait, because stuck operations do not call Leave
 	ticking    bool
@@ -193,7 +158,10 @@ func New(o Options) *Gate {
 	if o.Beside != nil {
 		bytes = o.Beside.bytes
 	}
-	return &Gate{bytes: bytes, now: o.Now, stalled: o.Stalled, verdicts: o.Lateness, maxBytes: o.MaxBytes, step: o.Timeout / 4, limit: newLimit(o.Timeout, o.RoundTrip)}
+	return &Gate{
+		bytes: bytes, now: o.Now, stalled: o.Stalled, verdicts: o.Lateness, maxBytes: o.MaxBytes, step: o.Timeout / 4,
+		byName: map[string]*user{}, limit: newLimit(o.Timeout, o.RoundTrip),
+	}
 }
 
 // Enter waits until work of some cost may begin, and returns how long it has waited. It returns false after MaxWait. Work is admitted while
@@ -205,7 +173,7 @@ func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok b
 	g.mu.Lock()
 	g.beginLocked(now, t, c)
 	q := t.queue
-	if q.first == nil && g.hasRoomLocked(q) && !g.meetsStall(t) {
+	if q.first == nil && g.hasRoomLocked(t) && !g.meetsStall(t) {
 		g.takeLocked(now, t)
 		g.mu.Unlock()
 		return 0, true
@@ -214,6 +182,7 @@ func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok b
 		t.turn = make(chan bool, 1)
 	}
 	q.push(t)
+	t.user.waiting++
 	g.stats.Waiting++
 	g.armLocked()
 	g.mu.Unlock()
@@ -269,7 +238,8 @@ func (g *Gate) Leave(t *Ticket, failed bool) {
 		g.limit.observe(now, now-t.since, t.cost.Places, failed)
 	}
 	g.countLocked(t, -1)
-	t.queue, t.wasStuck, g.lastLeft = nil, now-t.since >= g.limit.stuckAfter, now
+	t.end()
+	t.wasStuck, g.lastLeft = now-t.since >= g.limit.stuckAfter, now
 	g.admitLocked(now)
 }
 
@@ -282,9 +252,11 @@ func (g *Gate) Stats() Stats {
 	if s.Running > 0 || now-g.lastLeft < g.step {
 		s.Delay = time.Duration(g.limit.delay)
 	}
-	for i := range g.queues {
-		if t := g.queues[i].first; t != nil {
-			s.Wait = max(s.Wait, now-t.since)
+	for _, u := range g.users {
+		for i := range u.queues {
+			if t := u.queues[i].first; t != nil {
+				s.Wait = max(s.Wait, now-t.since)
+			}
 		}
 	}
 	return s
@@ -299,38 +271,48 @@ func (g *Gate) beginLocked(now time.Duration, t *Ticket, c Cost) {
 	}
 	g.admitLocked(now)
 	t.cost, t.since = g.capped(c), now
-	switch {
-	case c.Bulk():
-		t.queue = &g.queues[bulk]
-	case t.wasStuck:
-		t.queue = &g.queues[delayed]
-	case c.Places >= manyPlaces:
-		t.queue = &g.queues[many]
-	case c.Places > 1:
-		t.queue = &g.queues[few]
-	default:
-		t.queue = &g.queues[single]
-	}
+	t.user = g.userLocked(now, t.User)
+	t.user.tickets++
+	t.queue = t.user.queueFor(c, t.wasStuck)
 }
 
-func (g *Gate) runningLocked() (n int) {
-	for i := range g.queues {
-		n += g.queues[i].places()
+// userLocked returns a user, and makes it active. It also removes the users that have become idle.
+func (g *Gate) userLocked(now time.Duration, name string) *user {
+	if now-g.swept >= activeFor {
+		g.swept = now
+		g.users = slices.DeleteFunc(g.users, func(u *user) bool { return u.tickets == 0 && now-u.served >= activeFor })
+		clear(g.byName)
+		for _, u := range g.users {
+			g.byName[u.name] = u
+		}
 	}
-	return n
+	u := g.byName[name]
+	if u == nil {
+		u = &user{name: name}
+		g.byName[name] = u
+		g.users = append(g.users, u)
+	}
+	g.limit.shared = len(g.users) > 1
+	return u
 }
 
-// hasRoomLocked reports whether a queue may start its next ticket. Each queue can use a quarter of the limit, whatever the other queues have taken.
-func (g *Gate) hasRoomLocked(q *queue) bool {
-	if q != &g.queues[single] && g.bytes.Load() >= g.maxBytes || q == &g.queues[parked] {
+func (g *Gate) runningLocked() int { return g.taken.places() }
+
+// hasRoomLocked reports whether a ticket may start, once it is the first in its queue. Two rules admit work beyond the limit:
+//
+//   - Each queue can use a quarter of its user's share of the limit, whatever the other queues have taken.
+//   - Each user can have half of an equal share of the running places, which one pipeline may have taken far beyond the limit.
+//     All users together can at most double the running places in this way.
+func (g *Gate) hasRoomLocked(t *Ticket) bool {
+	if t.queue != &t.user.queues[single] && g.bytes.Load() >= g.maxBytes {
 		return false
 	}
-	places := int(g.limit.places)
-	return g.runningLocked() < places || q.places() < places/4
+	places, running, users := int(g.limit.places), g.runningLocked(), len(g.users)
+	return running < places || t.queue.taken.places() < places/(4*users) || t.user.taken.places()+t.cost.Places <= running/(2*users)
 }
 
 func (g *Gate) meetsStall(t *Ticket) bool {
-	return t.queue == &g.queues[bulk] && g.Stalled(t.Slots)
+	return t.queue == &t.user.queues[bulk] && g.Stalled(t.Slots)
 }
 
 // Stalled reports whether Bulk work on some slots has to wait for a write stall.
@@ -338,6 +320,7 @@ func (g *Gate) Stalled(slots []object.Slot) bool { return slices.ContainsFunc(sl
 
 func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 	t.since, t.generation, t.lateness = now, g.generation, g.lateness
+	t.user.served = now
 	g.countLocked(t, 1)
 }
 
@@ -345,51 +328,82 @@ func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 func (g *Gate) countLocked(t *Ticket, sign int) {
 	g.bytes.Add(int64(sign) * t.cost.Bytes)
 	if g.generation-t.generation < generations && t.lateness == g.lateness {
-		t.queue.taken[t.generation%generations] += sign * t.cost.Places
+		at, places := t.generation%generations, sign*t.cost.Places
+		t.queue.taken[at] += places
+		t.user.taken[at] += places
+		g.taken[at] += places
 	}
 }
 
-// admitLocked frees the places of stuck operations, and starts waiting tickets. The queue with the fewest places goes first.
+// admitLocked frees the places of stuck operations, and starts waiting tickets.
 func (g *Gate) admitLocked(now time.Duration) {
 	present := int64(now / g.step)
 	for g.generation = max(g.generation, present-generations); g.generation < present; {
 		g.generation++
-		for i := range g.queues {
-			g.queues[i].taken[g.generation%generations] = 0
-		}
+		g.freeLocked(g.generation)
 	}
 	if lateness := g.verdicts(); lateness != g.lateness {
 		g.lateness = lateness
-		for i := range g.queues {
-			clear(g.queues[i].taken[:])
+		for generation := range int64(generations) {
+			g.freeLocked(generation)
 		}
 	}
-	if g.queues[parked].first != nil && now-g.unparked >= parkFor {
-		g.queues[bulk].prepend(&g.queues[parked])
-		g.unparked = now
+	if g.anyParked && now-g.unparked >= parkFor {
+		g.unparkLocked(now)
 	}
 	for g.stats.Waiting > 0 {
-		var next *queue
-		for i := range g.queues {
-			if q := &g.queues[i]; q.first != nil && g.hasRoomLocked(q) && (next == nil || q.places() < next.places()) {
-				next = q
-			}
-		}
-		if next == nil {
+		t := g.nextLocked()
+		if t == nil {
 			return
 		}
-		if g.meetsStall(next.first) {
-			g.queues[parked].push(next.pop())
+		if g.meetsStall(t) {
+			t.user.queues[parked].push(t.queue.pop())
+			g.anyParked = true
 			continue
 		}
-		t := g.popLocked(now, next)
+		g.popLocked(now, t.queue)
 		g.takeLocked(now, t)
 		t.turn <- true
 	}
 }
 
+// freeLocked gives up the places of one generation.
+func (g *Gate) freeLocked(generation int64) {
+	g.taken[generation%generations] = 0
+	for _, u := range g.users {
+		u.free(generation)
+	}
+}
+
+func (g *Gate) unparkLocked(now time.Duration) {
+	g.anyParked, g.unparked = false, now
+	for _, u := range g.users {
+		if u.queues[parked].first != nil {
+			u.queues[bulk].prepend(&u.queues[parked])
+		}
+	}
+}
+
+// nextLocked returns the waiting ticket that starts next, or nil. The user with the fewest places goes first, and of that user's queues the
+// one with the fewest places.
+func (g *Gate) nextLocked() (next *Ticket) {
+	for _, u := range g.users {
+		if u.waiting == 0 || next != nil && !u.precedes(next.user) {
+			continue
+		}
+		for i := range parked {
+			q := &u.queues[i]
+			if q.first != nil && g.hasRoomLocked(q.first) && (next == nil || next.user != u || q.taken.places() < next.queue.taken.places()) {
+				next = q.first
+			}
+		}
+	}
+	return next
+}
+
 func (g *Gate) popLocked(now time.Duration, q *queue) *Ticket {
 	t := q.pop()
+	t.user.waiting--
 	g.stats.Waiting--
 	g.stats.Waits++
 	g.stats.Waited += now - t.since
@@ -413,11 +427,14 @@ func (g *Gate) tick() {
 	defer g.mu.Unlock()
 	now := g.now()
 	g.admitLocked(now)
-	for i := range g.queues {
-		for q := &g.queues[i]; q.first != nil && now-q.first.since >= MaxWait; {
-			t := g.popLocked(now, q)
-			t.queue, t.since = nil, now
-			t.turn <- false
+	for _, u := range g.users {
+		for i := range u.queues {
+			for q := &u.queues[i]; q.first != nil && now-q.first.since >= MaxWait; {
+				t := g.popLocked(now, q)
+				t.end()
+				t.since = now
+				t.turn <- false
+			}
 		}
 	}
 	g.ticking = false

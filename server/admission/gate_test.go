@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -43,6 +44,7 @@ func (p *processor) work(d time.Duration) {
 // crowd is a number of clients that repeat one kind of work.
 type crowd struct {
 	gates           []*Gate
+	user            string
 	clients, places int
 	work            func()
 	fails           bool
@@ -58,7 +60,7 @@ func run(t *testing.T, d time.Duration, crowds ...*crowd) {
 	for _, c := range crowds {
 		for i := range c.clients {
 			wg.Go(func() {
-				var ticket Ticket
+				ticket := Ticket{User: c.user}
 				for g := c.gates[i%len(c.gates)]; time.Since(start) < d; {
 					began := time.Now()
 					waited, ok := g.Enter(&ticket, CostOf(c.places, 0), nil)
@@ -100,6 +102,70 @@ func TestOverloadWaitsOutside(t *testing.T) {
 	}
 }
 
+// A light user meets neither the queue of another user's flood, nor 50 ms of its admitted work. The flood still keeps the processor busy.
+func TestLightUserBesideAFlood(t *testing.T) {
+	const each = ms / 50
+	for _, places := range []int{1, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			var cpu processor
+			gates := []*Gate{newGate()}
+			flood := &crowd{gates: gates, user: "batch", clients: 5000 / places, places: places, work: func() { cpu.work(time.Duration(places) * each) }}
+			light := &crowd{gates: gates, user: "app", clients: 4, places: 1, work: func() { cpu.work(each) }}
+			run(t, 2*time.Second, flood, light)
+			if took := slices.Max(light.total); took > 2*sharedTarget {
+				t.Errorf("beside pipelines of %d, a command has taken %v", places, took)
+			}
+			if done, possible := len(flood.total)*places, int(time.Second/each); done < possible*9/10 {
+				t.Errorf("in pipelines of %d, %d of %d possible commands have run", places, done, possible)
+			}
+		})
+	}
+}
+
+// Users get about equal time, whatever their numbers of connections and their kinds of work. That holds for more users than places too.
+func TestUsersShareTheTime(t *testing.T) {
+	const each = ms / 4
+	for name, crowds := range map[string][]struct{ clients, places int }{
+		"connections": {{500, 1}, {30, 1}},
+		"pipelines":   {{100, 100}, {2, 100}},
+		"kinds":       {{100, 16}, {100, 4}, {100, 1}},
+		"many users":  slices.Repeat([]struct{ clients, places int }{{3, 4}}, 60),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var cpu processor
+			var all []*crowd
+			gates := []*Gate{newGate()}
+			for i, c := range crowds {
+				work := func() { cpu.work(time.Duration(c.places) * each) }
+				all = append(all, &crowd{gates: gates, user: strconv.Itoa(i), clients: c.clients, places: c.places, work: work})
+			}
+			run(t, 6*time.Second, all...)
+			var done []int
+			for _, c := range all {
+				done = append(done, len(c.total)*c.places)
+			}
+			if slices.Max(done) > 2*slices.Min(done) {
+				t.Errorf("%s: the users have run %v commands", name, done)
+			}
+		})
+	}
+}
+
+func TestGoalReturnsWhenOneUserIsLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cpu processor
+		g := newGate()
+		visitor := Ticket{User: "visitor"}
+		g.Enter(&visitor, CostOf(1, 0), nil)
+		g.Leave(&visitor, false)
+		flood := &crowd{gates: []*Gate{g}, clients: 500, places: 4, work: func() { cpu.work(ms) }}
+		run(t, 6*activeFor, flood)
+		if least := slices.Min(flood.running); least < longestTarget/2 || len(g.users) != 1 || len(g.byName) != 1 {
+			t.Errorf("an operation has run for %v, and %d users are active", least, len(g.users))
+		}
+	})
+}
+
 // The lowest limits of all nodes together already miss the goal. Each node takes the load of the others for its base.
 func TestNodesDoNotRaiseEachOthersGoalsWithoutEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -126,6 +192,20 @@ func TestDistanceIsNoLoad(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The lower goal of several users must not limit the operations either.
+func TestSlowDiskIsNoLoadForSeveralUsers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const sync = 15 * ms
+		gates := []*Gate{newGate()}
+		busy := &crowd{gates: gates, user: "a", clients: 300, places: 1, work: func() { time.Sleep(sync) }}
+		other := &crowd{gates: gates, user: "b", clients: 1, places: 1, work: func() { time.Sleep(sync) }}
+		run(t, 100*sync, busy, other)
+		if took := slices.Max(busy.total); took > sync {
+			t.Errorf("a command has taken %v", took)
+		}
+	})
 }
 
 // Clients whose keys are on a dead node, or locked, do not keep the places from the other clients.

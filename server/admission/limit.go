@@ -12,6 +12,9 @@ const (
 	firstPlaces = 64
 	// longestTarget is the delay that running operations should meet, unless the operation timeout is short.
 	longestTarget = 50 * time.Millisecond
+	// sharedTarget replaces a longer target while several users are active. Admitted work runs in the order of arrival, so even a user who
+	// never waits at the gate meets this delay.
+	sharedTarget = 5 * time.Millisecond
 	// shortestWindow keeps a few quick operations from deciding on the limit.
 	shortestWindow = 10 * time.Millisecond
 	// slack is how many times its base delay an operation may take, if that is more than the target.
@@ -36,6 +39,7 @@ type limit struct {
 	least  float64
 
 	target     time.Duration
+	shared     bool // several users are active
 	stuckAfter time.Duration
 	roundTrip  func() time.Duration
 
@@ -119,7 +123,13 @@ func (l *limit) adjust(now time.Duration, delay, used float64) {
 	l.places = min(l.places*factor+minPlaces/2, max(2*used, l.places/2, firstPlaces))
 }
 
-func (l *limit) goal() float64 { return max(float64(l.target), slack*l.base) }
+func (l *limit) goal() float64 {
+	target := l.target
+	if l.shared {
+		target = min(target, sharedTarget)
+	}
+	return max(float64(target), slack*l.base)
+}
 
 // highestGoal leaves room for swings below the timeout. Only the distance between nodes is a proven reason to come closer.
 func (l *limit) highestGoal() time.Duration {

@@ -108,7 +108,7 @@ func (x *Executor) admit(t *Step, op command.Op, slot object.Slot, d decision) e
 	}
 	cost := costOf(t, op)
 	cost.Places = max(cost.Places, min(p.batch, maxPending))
-	p.ticket.Slots = nil
+	p.ticket.User, p.ticket.Slots = x.User, nil
 	if cost.Bulk() {
 		p.ticket.Slots = x.slotsOf(op, slot)
 	}
@@ -136,9 +136,10 @@ func (x *Executor) admit(t *Step, op command.Op, slot object.Slot, d decision) e
 func (p *pass) nextCommand() { p.admitted = false }
 
 // hold counts the steps of a round, before they are awaited.
-func (p *pass) hold() {
+func (p *pass) hold(user string) {
 	p.beginWait()
 	if p.round.Places > 0 {
+		p.ticket.User = user
 		p.gate.Hold(&p.ticket, p.round)
 	}
 }

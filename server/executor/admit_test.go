@@ -135,3 +135,23 @@ func TestEndOfAWait(t *testing.T) {
 		})
 	}
 }
+
+// Another user has taken all places with single commands.
+func TestCommandTakesItsUsersShare(t *testing.T) {
+	for user, waits := range map[string]bool{"batch": true, "app": false} {
+		synctest.Test(t, func(t *testing.T) {
+			x, began := newExecutor(new(fakeNode)), time.Now()
+			gate := admission.New(admission.Options{Timeout: time.Second, MaxBytes: 1 << 30, Now: func() time.Duration { return time.Since(began) }})
+			for range 100 {
+				gate.Hold(&admission.Ticket{User: "batch"}, admission.CostOf(1, 0))
+			}
+			x.Topology, x.pass.client, x.shared.opt.Gate = newPair(t, [][]object.NodeID{{1, 2}}), fakeClient{began.Add(time.Hour)}, gate
+			x.User = user
+			x.start(new(Step), okOp{}, Location{})
+			x.Settle()
+			if waited := time.Since(began); (waited > 0) != waits {
+				t.Errorf("%s has waited for %v", user, waited)
+			}
+		})
+	}
+}

@@ -115,6 +115,7 @@ type Executor struct {
 	Topology *topology.Topology
 	Tracking *tracking.Client // nil without CLIENT TRACKING
 	Since    int64            // Options.Now when the current commands began
+	User     string           // whose share of the node the commands take
 	Levels   Levels
 	Order    order.Mode // empty: Settings.Order
 	InTurn   bool       // the client is blocked and looks at its keys, so it yields to no other blocked client
@@ -325,7 +326,7 @@ func (x *Executor) Settle() {
 }
 
 func (x *Executor) finish() {
-	x.pass.hold()
+	x.pass.hold(x.User)
 	x.shared.opt.Node.Finish(x.calls)
 	x.pass.leave(x.calls)
 	x.presentFor = 0 // the wait may have been long

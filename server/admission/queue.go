@@ -1,0 +1,96 @@
+package admission
+
+import (
+	"cmp"
+	"time"
+)
+
+// taken counts the places of running tickets, by generation.
+type taken [generations]int
+
+func (t *taken) places() (n int) {
+	for _, places := range t {
+		n += places
+	}
+	return n
+}
+
+// The queues of a user. They get equal parts of the user's places, so no kind of client waits behind all clients of another kind.
+const (
+	single  = iota // a command on one key that has arrived alone
+	few            // under manyPlaces, as in the requests of an application
+	many           // bulk loads, and commands on many keys
+	bulk           // arguments of bulkBytes or more
+	delayed        // the connections whose last work was stuck
+	parked         // tickets from the front of bulk that have met a write stall. They return there, and never start from here
+	queueCount
+)
+
+// queue holds waiting tickets, and counts the places of the tickets that have passed it.
+type queue struct {
+	first, last *Ticket
+	taken       taken
+}
+
+func (q *queue) push(t *Ticket) {
+	if q.first == nil {
+		q.first = t
+	} else {
+		q.last.next = t
+	}
+	q.last = t
+}
+
+func (q *queue) pop() *Ticket {
+	t := q.first
+	q.first, t.next = t.next, nil
+	if q.first == nil {
+		q.last = nil
+	}
+	return t
+}
+
+// prepend moves the tickets of another queue to the front. REQUIRES: it has some.
+func (q *queue) prepend(from *queue) {
+	from.last.next = q.first
+	q.first, q.last = from.first, cmp.Or(q.last, from.last)
+	from.first, from.last = nil, nil
+}
+
+// user is the part of one user in a Gate. It exists while the user is active.
+type user struct {
+	name    string
+	queues  [queueCount]queue
+	taken   taken         // the sum over the queues
+	tickets int           // that wait or are held
+	waiting int           // tickets in the queues
+	served  time.Duration // when a ticket last began to run
+}
+
+// precedes reports whether a user gets a free place before another user. Users with equally many places take turns.
+func (u *user) precedes(o *user) bool {
+	return cmp.Or(cmp.Compare(u.taken.places(), o.taken.places()), cmp.Compare(u.served, o.served)) < 0
+}
+
+// queueFor returns the queue for work of some cost.
+func (u *user) queueFor(c Cost, wasStuck bool) *queue {
+	switch {
+	case c.Bulk():
+		return &u.queues[bulk]
+	case wasStuck:
+		return &u.queues[delayed]
+	case c.Places >= manyPlaces:
+		return &u.queues[many]
+	case c.Places > 1:
+		return &u.queues[few]
+	}
+	return &u.queues[single]
+}
+
+// free gives up the places of one generation.
+func (u *user) free(generation int64) {
+	u.taken[generation%generations] = 0
+	for i := range u.queues {
+		u.queues[i].taken[generation%generations] = 0
+	}
+}
