@@ -28,8 +28,9 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.exec.BeginPipeline(len(cmds))
 	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	s.refreshLogin()
+	s.exec.User = s.login.Name()
 	s.out.box.OpenIfRequested()
-	for prefetched, fetched := 0, 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
+	for prefetched, fetched, paid := 0, 0, 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
 		if s.pipe.used >= chunkSteps || s.pipe.held+s.exec.ReplyBytes() >= chunkBytes {
 			s.answer()
 			s.refreshLogin()
@@ -37,6 +38,13 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		if silent := s.reply != replyOn; silent != s.exec.Silent {
 			s.answer()
 			s.exec.Silent = silent
+		}
+		ready := cmds
+		if s.login.Limiter() != nil {
+			if paid <= 0 {
+				paid = s.pace(cmds)
+			}
+			ready = cmds[:paid]
 		}
 		// A client that met a standstill may have given up, and repeated its command at another node.
 		if s.srv.node.StoodStill() {
@@ -51,12 +59,13 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		if s.srv.tiered {
 			fetched = s.fetchAhead(cmds, fetched)
 		}
-		n := s.coalesce(cmds)
+		n := s.coalesce(ready)
 		if n == 0 {
 			s.run(cmds[0])
 			n = 1
 		}
 		cmds, prefetched, fetched = cmds[n:], prefetched-n, fetched-n
+		paid -= n
 	}
 	s.answer()
 	s.out.flush()
@@ -288,6 +297,7 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	if !e.free {
 		s.answer()
 		s.refreshLogin() // the command may have changed the user, or waited while another client did
+		s.exec.User = s.login.Name()
 	}
 	if s.out.announcing == nil {
 		s.releasePushes()

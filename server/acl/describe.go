@@ -2,6 +2,7 @@ package acl
 
 import (
 	"encoding/hex"
+	"strconv"
 	"strings"
 
 	"github.com/rondokv/rondo/resp"
@@ -42,8 +43,13 @@ func (u *User) Describe() string {
 	if level := u.Levels.Words(); level != "" {
 		words = append(words, "level="+level)
 	}
+	if u.Rate > 0 {
+		words = append(words, u.rateWord())
+	}
 	return strings.Join(words, " ")
 }
+
+func (u *User) rateWord() string { return rateModifier + strconv.Itoa(u.Rate) }
 
 // Reply is ACL GETUSER.
 func (u *User) Reply() resp.Value {
@@ -58,6 +64,9 @@ func (u *User) Reply() resp.Value {
 	}
 	f.Add("selectors", resp.Array(selectors...))
 	f.Text("level", u.Levels.Words())
+	if u.Rate > 0 {
+		f.Add("rate", resp.Int(int64(u.Rate)))
+	}
 	return resp.Map(f...)
 }
 

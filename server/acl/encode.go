@@ -17,7 +17,8 @@ import (
 //	flags = 1 off, plus 2 nopass
 //	name, levels = uvarint length | bytes; the count is a uvarint
 //
-// levels is the value of the modifier level=. Package rights describes the rights.
+// levels is the value of the modifier level=. Package rights describes the rights. A rate is a rider of the rights, such as rate=2000, because
+// release 0.8 keeps a rider, but locks out a user with any further field.
 const (
 	userVersion = 1
 
@@ -42,7 +43,11 @@ func (u *User) Encode() []byte {
 	for i := range u.Passwords {
 		b = append(b, u.Passwords[i][:]...)
 	}
-	return u.Rights.Append(appendText(b, u.Levels.Words()))
+	stored := u.Rights
+	if u.Rate > 0 {
+		stored = stored.WithRider(u.rateWord())
+	}
+	return stored.Append(appendText(b, u.Levels.Words()))
 }
 
 func appendText(dst []byte, text string) []byte {
@@ -65,6 +70,7 @@ func DecodeUser(b []byte) (*User, error) {
 	levels, bad := u.Levels.Parse(bytes.Fields(in.Bytes()))
 	in.Require(bad == "")
 	u.Levels, u.Rights = levels, rights.Read(&in)
+	in.Require(u.modifyRate(u.Rights.CutRider(rateModifier)) == "")
 	if err := in.End(); err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ type Login struct {
 	version       uint64 // of the Users that user was taken from
 	unrestricted  bool   // user has all rights
 	authenticated bool
+	limiter       *Limiter // of user
 	user          atomic.Pointer[User]
 	// A login is unconfirmed while the node may have missed the revocation of password. Refresh checks it again afterwards.
 	unconfirmed bool
@@ -96,6 +97,7 @@ func (l *Login) Removed(users *Users) bool {
 
 func (l *Login) become(u *User, version uint64) {
 	l.version, l.unrestricted = version, u.Rights.IsAll()
+	l.limiter = u.limiter
 	l.user.Store(u)
 }
 
@@ -104,6 +106,9 @@ func (l *Login) Name() string { return l.user.Load().Name }
 
 // Levels returns the user's consistency levels.
 func (l *Login) Levels() consistency.Levels { return l.user.Load().Levels }
+
+// Limiter returns the limiter of the user's rate as of the last Refresh, or nil if the user has no rate.
+func (l *Login) Limiter() *Limiter { return l.limiter }
 
 // Authenticated reports whether the client has logged in, or does not need to.
 func (l *Login) Authenticated() bool { return l.authenticated }

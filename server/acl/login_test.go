@@ -44,3 +44,15 @@ func TestSetAppliesAllModifiersOrNone(t *testing.T) {
 		t.Errorf("got %q, want %q", got, before)
 	}
 }
+
+func TestConnectionsShareTheLimiterOfAConfiguredUser(t *testing.T) {
+	users := NewUsers(Options{Own: []User{*modified(t, "app", "on nopass rate=5")}})
+	var a, b Login
+	if !a.Authenticate(users, []byte("app"), nil) || !b.Authenticate(users, []byte("app"), nil) || a.Limiter() == nil || a.Limiter() != b.Limiter() {
+		t.Fatalf("the limiters are %p and %p", a.Limiter(), b.Limiter())
+	}
+	set(t, users, "app", "reset")
+	if a.Refresh(users); a.Limiter() != nil {
+		t.Error("reset has kept the rate")
+	}
+}

@@ -2,9 +2,11 @@ package acl
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/rondokv/rondo/resp"
@@ -14,6 +16,11 @@ import (
 
 // maxPasswords limits the passwords of a user, since AUTH compares all of them.
 const maxPasswords = 64
+
+const (
+	rateModifier = "rate="
+	maxRate      = 1_000_000_000
+)
 
 // Modified returns a copy of the user with the modifiers of ACL SETUSER applied, or the reply to the first wrong modifier.
 func (u *User) Modified(modifiers [][]byte, d Defaults) (*User, resp.Error) {
@@ -64,6 +71,8 @@ func (u *User) modify(editor *rights.Editor, args [][]byte) (taken int, bad resp
 	case text == "":
 	case strings.HasPrefix(text, "level="):
 		return u.modifyLevel(word[len("level="):], args)
+	case strings.HasPrefix(text, rateModifier):
+		why = u.modifyRate(text[len(rateModifier):])
 	case text == "on" || text == "off":
 		u.Off = text == "off"
 	case text == "sanitize-payload":
@@ -118,6 +127,16 @@ func parseHash(digits []byte) (sum [sha256.Size]byte, ok bool) {
 	}
 	_, err := hex.Decode(sum[:], digits)
 	return sum, err == nil
+}
+
+// modifyRate applies the modifier rate=. An empty value and 0 remove the limit. It returns why it did not; empty: it did.
+func (u *User) modifyRate(value string) (why string) {
+	n, ok := resp.ParseInt([]byte(cmp.Or(value, "0")))
+	if !ok || n < 0 || n > maxRate {
+		return "The rate must be a number of commands a second, from 0 to " + strconv.Itoa(maxRate)
+	}
+	u.Rate = int(n)
+	return ""
 }
 
 // modifyLevel applies the modifier level=. Its value is a level (ONE), levels by kind (READ ONE WRITE QUORUM, in one argument or

@@ -20,8 +20,11 @@ type User struct {
 	Off       bool                // nobody can log in as this user
 	Payloads  Payloads
 	Levels    consistency.Levels // zero: the user has no levels of its own
+	Rate      int                // the most commands a second on each node; 0: no limit
 	Rights    rights.Rights
 
+	// limiter enforces Rate. Only a user that is in force in Users has one.
+	limiter *Limiter
 	// born tells a user from an earlier one of the same name. It is 0 for a user of the configuration, and no part of Encode.
 	born uint64
 }

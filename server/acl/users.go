@@ -72,7 +72,10 @@ func NewUsers(o Options) *Users {
 	if len(t.replaced) > 0 {
 		o.Logger.Warn("the password hashes in the rules of the user default are ignored, because requirepass replaces them")
 	}
-	t.byName = maps.Clone(t.own)
+	t.byName = map[string]*User{}
+	for name, u := range t.own {
+		t.byName[name] = u.withLimiter(nil)
+	}
 	if o.Recover {
 		t.byName[DefaultUser] = NewDefaultUser().WithOnlyPassword(o.RequirePass)
 	}
@@ -159,17 +162,22 @@ func (t *Users) replace(next map[string]*User) (removed, altered []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for name, u := range next {
-		switch old := t.byName[name]; {
+		old := t.byName[name]
+		switch {
 		case old == nil:
 		case u == nil || u.born != old.born:
 			removed = append(removed, name)
 		default:
 			altered = append(altered, name)
 		}
+		u = u.withLimiter(old)
 		if t.byName[name] = u; u == nil {
 			delete(t.byName, name)
 		}
 		t.version.Add(1)
+		if old != nil && old.limiter != nil && (u == nil || u.limiter != old.limiter) {
+			close(old.limiter.replaced) // after the new version, which the woken connections look for
+		}
 	}
 	return removed, altered
 }
