@@ -15,6 +15,7 @@
 //     then Compare's commands on strings in the same way.
 //   - MeasureCache uses Rondo, Redis and memcached as a cache, and compares their hits and costs.
 //   - MeasureSteady sends GET and SET at fixed rates to servers whose data exceeds their memory, including the page cache.
+//   - MeasureUsers measures a light user's latency on a cluster, while another user runs a batch job.
 //   - MeasureOutage loads a cluster at a constant rate while one of its nodes is killed and comes back.
 //   - Probe puts single loads of Compare on a server that its caller runs.
 //

@@ -27,6 +27,8 @@ bench-report: $(RONDO)-bench tools-test ## write a report to bin/report.md (REPO
 	$(BENCH) report --out bin/report.md --time $(or $(REPORT),12m) $(COMMIT) $(ARGS)
 bench-steady: $(RONDO)-bench tools-kvrocks ## the p99 at fixed rates, with data larger than memory (root)
 	$(BENCH) steady $(COMMIT) $(ARGS)
+bench-users: $(RONDO)-bench tools-test ## a light user's latency beside another user's batch job, on three nodes
+	$(BENCH) users $(COMMIT) $(ARGS)
 
 ##@ Benchmarks that are system tests (ARGS goes to go test)
 

@@ -91,7 +91,7 @@ latency. "rondo-bench compare" starts servers itself and puts them side by side.
 	f.Uint64Var(&o.Seed, "seed", o.Seed, "seed of all random choices")
 	f.BoolVar(&o.LoadFirst, "load-first", o.LoadFirst, "set every key once before the measurement")
 	f.BoolVar(&fill, "load", false, "set every key once and measure nothing else")
-	cmd.AddCommand(newCompare(), newBenchCluster(), newBenchDisk(), newBenchSteady(), newBenchCache(), newBenchReport())
+	cmd.AddCommand(newCompare(), newBenchCluster(), newBenchDisk(), newBenchSteady(), newBenchCache(), newBenchUsers(), newBenchReport())
 	help.Install(cmd)
 	return cmd
 }
