@@ -36,6 +36,8 @@ const (
 	generations = 3
 	// activeFor is how long a user stays active at least, after its last work has begun.
 	activeFor = time.Second
+	// creditPlaces limits the usage that a user can catch up on, to that of so many usual operations. It covers two deep pipelines.
+	creditPlaces = 256
 )
 
 // Cost is the size of some operations.
@@ -93,7 +95,8 @@ type Gate struct {
 	mu         sync.Mutex
 	users      []*user // the active users
 	byName     map[string]*user
-	taken      taken // the sum over the users
+	taken      taken   // the sum over the users
+	spent      float64 // the highest user.spent
 	limit      limit
 	generation int64
 	lateness   uint64 // Options.Lateness, as last seen
@@ -238,6 +241,8 @@ func (g *Gate) Leave(t *Ticket, failed bool) {
 		g.limit.observe(now, now-t.since, t.cost.Places, failed)
 	}
 	g.countLocked(t, -1)
+	t.user.spent += float64(t.cost.Places) * float64(now-t.since)
+	g.spent = max(g.spent, t.user.spent)
 	t.end()
 	t.wasStuck, g.lastLeft = now-t.since >= g.limit.stuckAfter, now
 	g.admitLocked(now)
@@ -300,7 +305,8 @@ func (g *Gate) runningLocked() int { return g.taken.places() }
 
 // hasRoomLocked reports whether a ticket may start, once it is the first in its queue. Two rules admit work beyond the limit:
 //
-//   - Each queue can use a quarter of its user's share of the limit, whatever the other queues have taken.
+//   - Each queue can use a quarter of its user's share of the limit, whatever the other queues have taken. Among several users the ticket
+//     must fit into that quarter, or a user with deep pipelines would never wait.
 //   - Each user can have half of an equal share of the running places, which one pipeline may have taken far beyond the limit.
 //     All users together can at most double the running places in this way.
 func (g *Gate) hasRoomLocked(t *Ticket) bool {
@@ -308,7 +314,10 @@ func (g *Gate) hasRoomLocked(t *Ticket) bool {
 		return false
 	}
 	places, running, users := int(g.limit.places), g.runningLocked(), len(g.users)
-	return running < places || t.queue.taken.places() < places/(4*users) || t.user.taken.places()+t.cost.Places <= running/(2*users)
+	if users == 1 {
+		return running < places || t.queue.taken.places() < places/4
+	}
+	return running < places || t.queue.taken.places()+t.cost.Places <= places/(4*users) || t.user.taken.places()+t.cost.Places <= running/(2*users)
 }
 
 func (g *Gate) meetsStall(t *Ticket) bool {
@@ -321,6 +330,7 @@ func (g *Gate) Stalled(slots []object.Slot) bool { return slices.ContainsFunc(sl
 func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 	t.since, t.generation, t.lateness = now, g.generation, g.lateness
 	t.user.served = now
+	t.user.spent = max(t.user.spent, g.spent-creditPlaces*g.limit.usualDelay())
 	g.countLocked(t, 1)
 }
 
@@ -384,11 +394,12 @@ func (g *Gate) unparkLocked(now time.Duration) {
 	}
 }
 
-// nextLocked returns the waiting ticket that starts next, or nil. The user with the fewest places goes first, and of that user's queues the
+// nextLocked returns the waiting ticket that starts next, or nil. The user with the least usage goes first, and of that user's queues the
 // one with the fewest places.
 func (g *Gate) nextLocked() (next *Ticket) {
+	delay := g.limit.usualDelay()
 	for _, u := range g.users {
-		if u.waiting == 0 || next != nil && !u.precedes(next.user) {
+		if u.waiting == 0 || next != nil && u.usage(delay) >= next.user.usage(delay) {
 			continue
 		}
 		for i := range parked {

@@ -129,6 +129,7 @@ func TestUsersShareTheTime(t *testing.T) {
 		"connections": {{500, 1}, {30, 1}},
 		"pipelines":   {{100, 100}, {2, 100}},
 		"kinds":       {{100, 16}, {100, 4}, {100, 1}},
+		"depths":      {{50, 100}, {200, 1}},
 		"many users":  slices.Repeat([]struct{ clients, places int }{{3, 4}}, 60),
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -144,7 +145,7 @@ func TestUsersShareTheTime(t *testing.T) {
 			for _, c := range all {
 				done = append(done, len(c.total)*c.places)
 			}
-			if slices.Max(done) > 2*slices.Min(done) {
+			if slices.Max(done) > slices.Min(done)*3/2 {
 				t.Errorf("%s: the users have run %v commands", name, done)
 			}
 		})

@@ -67,6 +67,9 @@ func newLimit(timeout time.Duration, roundTrip func() time.Duration) limit {
 	return limit{places: firstPlaces, target: min(longestTarget, timeout/16), stuckAfter: timeout / 2, roundTrip: roundTrip}
 }
 
+// usualDelay estimates how long an operation takes, in ns. It is never 0.
+func (l *limit) usualDelay() float64 { return max(l.delay, float64(time.Millisecond)) }
+
 // use notes how many places are taken.
 func (l *limit) use(places int) { l.peak = max(l.peak, places) }
 

@@ -65,12 +65,12 @@ type user struct {
 	tickets int           // that wait or are held
 	waiting int           // tickets in the queues
 	served  time.Duration // when a ticket last began to run
+	// spent is the sum of places times ns, over the work that has ended. It starts near Gate.spent, so only differences have a meaning.
+	spent float64
 }
 
-// precedes reports whether a user gets a free place before another user. Users with equally many places take turns.
-func (u *user) precedes(o *user) bool {
-	return cmp.Or(cmp.Compare(u.taken.places(), o.taken.places()), cmp.Compare(u.served, o.served)) < 0
-}
+// usage is spent, plus an estimate for the running work, which is taken to last for delay ns.
+func (u *user) usage(delay float64) float64 { return u.spent + float64(u.taken.places())*delay }
 
 // queueFor returns the queue for work of some cost.
 func (u *user) queueFor(c Cost, wasStuck bool) *queue {
