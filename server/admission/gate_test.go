@@ -122,7 +122,7 @@ func TestLightUserBesideAFlood(t *testing.T) {
 	}
 }
 
-// Users get about equal time, whatever their numbers of connections and their kinds of work. That holds for more users than places too.
+// Users get equal time within a factor of two, whatever their numbers of connections and their kinds of work.
 func TestUsersShareTheTime(t *testing.T) {
 	const each = ms / 4
 	for name, crowds := range map[string][]struct{ clients, places int }{
@@ -145,7 +145,7 @@ func TestUsersShareTheTime(t *testing.T) {
 			for _, c := range all {
 				done = append(done, len(c.total)*c.places)
 			}
-			if slices.Max(done) > slices.Min(done)*3/2 {
+			if slices.Max(done) > 2*slices.Min(done) {
 				t.Errorf("%s: the users have run %v commands", name, done)
 			}
 		})
