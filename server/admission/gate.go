@@ -36,8 +36,8 @@ const (
 	generations = 3
 	// activeFor is how long a user stays active at least, after its last work has begun.
 	activeFor = time.Second
-	// creditPlaces limits the usage that a user can catch up on, to that of so many usual operations. It covers two deep pipelines.
-	creditPlaces = 256
+	// maxCredit is the most time that a user can catch up on, after it has used less than other users.
+	maxCredit = 50 * time.Millisecond
 )
 
 // Cost is the size of some operations.
@@ -66,6 +66,7 @@ type Ticket struct {
 	user       *user         // of queue
 	queue      *queue        // nil: the ticket neither waits nor runs
 	since      time.Duration // when it began to wait, or to run
+	clockAt    float64       // placeClock.each when it began to run
 	generation int64
 	lateness   uint64 // Gate.lateness when it began to run
 	wasStuck   bool
@@ -97,6 +98,7 @@ type Gate struct {
 	byName     map[string]*user
 	taken      taken   // the sum over the users
 	spent      float64 // the highest user.spent
+	clock      placeClock
 	limit      limit
 	generation int64
 	lateness   uint64 // Options.Lateness, as last seen
@@ -225,6 +227,7 @@ func (g *Gate) Hold(t *Ticket, c Cost) {
 		g.takeLocked(now, t)
 		return
 	}
+	g.clock.advance(now, g.runningLocked())
 	g.countLocked(t, -1)
 	t.cost = g.capped(c)
 	g.countLocked(t, 1)
@@ -237,11 +240,12 @@ func (g *Gate) Leave(t *Ticket, failed bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.limit.use(g.runningLocked())
+	g.clock.advance(now, g.runningLocked())
 	if t.lateness == g.lateness {
 		g.limit.observe(now, now-t.since, t.cost.Places, failed)
 	}
 	g.countLocked(t, -1)
-	t.user.spent += float64(t.cost.Places) * float64(now-t.since)
+	t.user.spent += float64(t.cost.Places) * (g.clock.each - t.clockAt)
 	g.spent = max(g.spent, t.user.spent)
 	t.end()
 	t.wasStuck, g.lastLeft = now-t.since >= g.limit.stuckAfter, now
@@ -330,7 +334,8 @@ func (g *Gate) Stalled(slots []object.Slot) bool { return slices.ContainsFunc(sl
 func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 	t.since, t.generation, t.lateness = now, g.generation, g.lateness
 	t.user.served = now
-	t.user.spent = max(t.user.spent, g.spent-creditPlaces*g.limit.usualDelay())
+	t.user.spent = max(t.user.spent, g.spent-float64(maxCredit))
+	t.clockAt = g.clock.each
 	g.countLocked(t, 1)
 }
 
@@ -347,6 +352,7 @@ func (g *Gate) countLocked(t *Ticket, sign int) {
 
 // admitLocked frees the places of stuck operations, and starts waiting tickets.
 func (g *Gate) admitLocked(now time.Duration) {
+	g.clock.advance(now, g.runningLocked())
 	present := int64(now / g.step)
 	for g.generation = max(g.generation, present-generations); g.generation < present; {
 		g.generation++
@@ -397,9 +403,9 @@ func (g *Gate) unparkLocked(now time.Duration) {
 // nextLocked returns the waiting ticket that starts next, or nil. The user with the least usage goes first, and of that user's queues the
 // one with the fewest places.
 func (g *Gate) nextLocked() (next *Ticket) {
-	delay := g.limit.usualDelay()
+	perPlace := g.limit.usualDelay() / float64(max(g.runningLocked(), 1))
 	for _, u := range g.users {
-		if u.waiting == 0 || next != nil && u.usage(delay) >= next.user.usage(delay) {
+		if u.waiting == 0 || next != nil && u.usage(perPlace) >= next.user.usage(perPlace) {
 			continue
 		}
 		for i := range parked {

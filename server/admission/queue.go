@@ -65,12 +65,26 @@ type user struct {
 	tickets int           // that wait or are held
 	waiting int           // tickets in the queues
 	served  time.Duration // when a ticket last began to run
-	// spent is the sum of places times ns, over the work that has ended. It starts near Gate.spent, so only differences have a meaning.
+	// spent is the node's time that the user's ended work has had, in ns. It starts near Gate.spent, so only differences have a meaning.
 	spent float64
 }
 
-// usage is spent, plus an estimate for the running work, which is taken to last for delay ns.
-func (u *user) usage(delay float64) float64 { return u.spent + float64(u.taken.places())*delay }
+// usage is spent, plus an estimate of perPlace ns for each running place.
+func (u *user) usage(perPlace float64) float64 { return u.spent + float64(u.taken.places())*perPlace }
+
+// placeClock divides the time equally among the running places.
+type placeClock struct {
+	read time.Duration // the time of the last advance
+	each float64       // the ns that a place would have got, had it been running from the start
+}
+
+// advance is called before the number of running places changes.
+func (c *placeClock) advance(now time.Duration, running int) {
+	if now > c.read {
+		c.each += float64(now-c.read) / float64(max(running, 1))
+		c.read = now
+	}
+}
 
 // queueFor returns the queue for work of some cost.
 func (u *user) queueFor(c Cost, wasStuck bool) *queue {
