@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	usersNodes = 3
+	usersNodes   = 3
+	lightRequest = "GETEX <key> EX 3600"
 	// The light user sends lightRate commands a second on lightKeys keys, and has at most lightClients under way.
 	lightRate, lightKeys, lightClients = 500, 1000, 150
 	// The batch user writes one key, or any of batchKeys keys.
@@ -153,9 +154,11 @@ func (t usersTurn) run(ctx context.Context, s *UsersSystem) (err error) {
 		return err
 	}
 	defer t.light.Close()
-	_, err = t.light.Send(ctx, lightLoad("SET <key> <value>", lightKeys))
-	if err != nil {
-		return fmt.Errorf("load: %w", err)
+	for _, request := range []string{"SET <key> <value>", lightRequest} { // a partition's first transaction needs more messages
+		_, err = t.light.Send(ctx, lightLoad(request, lightKeys))
+		if err != nil {
+			return fmt.Errorf("load: %w", err)
+		}
 	}
 	for i := range s.Results {
 		r := &s.Results[i]
@@ -196,7 +199,7 @@ func (t usersTurn) step(ctx context.Context, job BatchJob) (light, batch Sample,
 		return light, batch, err
 	}
 	began := time.Now()
-	l := lightLoad("GETEX <key> EX 3600", int64(lightRate*t.o.Duration.Seconds()))
+	l := lightLoad(lightRequest, int64(lightRate*t.o.Duration.Seconds()))
 	l.Interval = time.Second / lightRate
 	res, err := t.light.Send(ctx, l)
 	if err != nil {
