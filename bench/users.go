@@ -29,6 +29,8 @@ const (
 	batchUser, batchKeys = "batch", 1_000_000
 	// batchLead is how long the batch job runs before the measurement, so that the node's limits have settled.
 	batchLead = time.Second
+	// clusterLead is how long a new cluster rests, so that its first background work is not measured.
+	clusterLead = 3 * time.Second
 )
 
 // UsersOptions describe a run of MeasureUsers. Start from DefaultUsersOptions.
@@ -159,6 +161,10 @@ func (t usersTurn) run(ctx context.Context, s *UsersSystem) (err error) {
 		if err != nil {
 			return fmt.Errorf("load: %w", err)
 		}
+	}
+	err = stdx.Sleep(ctx, clusterLead)
+	if err != nil {
+		return err
 	}
 	for i := range s.Results {
 		r := &s.Results[i]
