@@ -72,7 +72,7 @@ func newConfigEdits(cfg conf.Config, o settingsOptions, state []byte, save func(
 	for key, v := range e.atStart {
 		_, overridden := v.override(e.seen)
 		switch {
-		case first, key == requirePassKey && e.known.Sums[key] == "":
+		case first, e.known.Sums[key] == "" && (key == requirePassKey || v.part.name == ratePart && v.user.Rate == 0): // 0.8 knows no rates
 			e.known.Sums[key] = e.known.of(v)
 		case o.restarted || !e.isEditLocked(key, v):
 		case overridden && e.concernsRecordLocked(key, v):

@@ -164,6 +164,8 @@ func TestLaterOfConfigurationAndCommandWins(t *testing.T) {
 		"unsafe keyspaces":               "file; start; set keyspaces [{prefix: a, conflict: siblings}]; file keyspaces: []; start; shows keyspaces siblings",
 		"rules of a user":                user + "setuser app >b <a; " + newRules + "start; may app +set; accepts app b; refuses app a",
 		"password of a user":             user + newPass + "setuser app +del; start; may app +del; accepts app c; refuses app a",
+		"rate of a user":                 user + "setuser app +del; file users: [{name: app, password: a, rules: +get rate=5}]; start; may app +del; may app rate=5",
+		"rate of a command":              user + "setuser app rate=7; " + newRules + "start; may app +set; may app rate=7",
 		"user who is off":                user + "setuser app off; " + newPass + "start; refuses app c",
 		"deleted user":                   user + "deluser app; " + newRules + "start; refuses app a; " + newPass + "start; accepts app c",
 		"removed user":                   user + "setuser app -get; " + noUser + "start; refuses app a; start; refuses app a; " + newPass + "start; accepts app c",

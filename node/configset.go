@@ -231,6 +231,7 @@ type userPart struct {
 const (
 	passwordsPart = "passwords"
 	entryPart     = "entry"
+	ratePart      = "rate"
 	// requirePassKey is the key of the default user's passwords among the configValues.
 	requirePassKey = acl.PasswordRecord + " " + passwordsPart
 )
@@ -244,6 +245,7 @@ func userParts() []userPart {
 		{"off", func(u *acl.User) string { return fmt.Sprint(u.Off) }, func(to, from *acl.User) { to.Off = from.Off }},
 		{"rights", func(u *acl.User) string { return u.Rights.String() }, func(to, from *acl.User) { to.Rights = from.Rights }},
 		{"levels", func(u *acl.User) string { return u.Levels.Words() }, func(to, from *acl.User) { to.Levels = from.Levels }},
+		{ratePart, func(u *acl.User) string { return strconv.Itoa(u.Rate) }, func(to, from *acl.User) { to.Rate = from.Rate }},
 	}
 }
 
