@@ -128,14 +128,19 @@ func (s *session) logDenial(d acl.Denial, count int64) {
 	s.srv.denials.Add(d, count, string(line[:len(line)-1]), time.Now(), s.srv.live.Load().ACLLogMaxLen) // without the line's end
 }
 
-// endForbidden disconnects the clients of a changed user that are subscribed to a channel or pattern which the user has lost.
+// endForbidden disconnects the clients of a changed user that are subscribed to a channel or pattern which the user has lost, or
+// that get broadcasts although the user has lost a database.
 func (s *Server) endForbidden(name string) {
 	u := s.users.Get(name)
 	if u == nil {
 		return
 	}
+	broadcast := u.Rights.In(0).Check(resp.Lookup("client|tracking"), argsOf([]string{"client", "tracking", "on", "bcast"}))
 	for _, o := range s.sessions.all() {
-		if o.login.Name() == name && !s.hub.AllAllowed(&o.out.box, u.Rights.MayListen) {
+		if o.login.Name() != name {
+			continue
+		}
+		if broadcast.Reason == rights.NoDatabase && o.shownTracking.Load().Broadcasts() || !s.hub.AllAllowed(&o.out.box, u.Rights.MayListen) {
 			o.kill()
 		}
 	}

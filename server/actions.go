@@ -110,7 +110,8 @@ func (a action) complete(e actionlog.Entry) actionlog.Entry {
 		e.Outcome = actionlog.Failed
 		e.Error = stats.ErrorCode(a.reply.Str)
 	}
-	if e.Error == "TIMEOUT" {
+	partly := strings.HasPrefix(a.cmd.Name, "flush") && e.Error != "" && e.Error != "ERR" // the other partitions may be empty
+	if partly || e.Error == "TIMEOUT" {
 		e.Outcome = actionlog.Unknown
 	}
 	if e.Outcome != actionlog.Failed {

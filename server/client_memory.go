@@ -168,10 +168,10 @@ func (s *session) settleMemory() {
 	}
 }
 
-// Progress implements quota.Client. A command that waits for a key may do so for ever, so its client counts as awaited.
+// Progress implements quota.Client. A command that waits for a key or for its user's rate may do so for ever, so its client counts as awaited.
 func (s *session) Progress() (bytes int64, awaited bool) {
 	bytes, awaited = s.conn.Progress()
-	return bytes, awaited || s.blocked.waitsForKey()
+	return bytes, awaited || s.blocked.waitsForKey() || s.awaitsRate.Load()
 }
 
 // Evict implements quota.Client.

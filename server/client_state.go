@@ -17,7 +17,8 @@ const (
 	nameCopies, awaitedNameCopies = 3, 6
 )
 
-const errTooMuchState resp.Error = "OOM the connection's watched keys, subscriptions or blocked keys exceed maxmemory-clients, so it is closed"
+const errTooMuchState resp.Error = "OOM the connection's watched keys, subscriptions or blocked keys exceed maxmemory-clients or " +
+	"client-query-buffer-limit, so it is closed"
 
 // sizeOfNames returns the memory of some keys or channels, each of which takes some bytes besides its name.
 func sizeOfNames(names [][]byte, each int) int64 {

@@ -34,6 +34,8 @@ func (s *session) isPaced() bool {
 func (s *session) awaitRate(limiter *acl.Limiter, n int) bool {
 	s.answer()
 	s.sendAll()
+	s.awaitsRate.Store(true)
+	defer s.awaitsRate.Store(false)
 	granted := limiter.Wait(n, acl.Waiter{Killed: s.conn.Done(), Stopping: s.srv.closed, GaveUp: s.gaveUp})
 	s.exec.Since, s.exec.Topology = s.srv.nanos(), s.srv.topology()
 	s.refreshLogin()

@@ -99,6 +99,7 @@ type session struct {
 	attrs         clientAttrs
 	shownDB       atomic.Int32
 	blocked       blockState
+	awaitsRate    atomic.Bool
 	shownTracking atomic.Pointer[tracking.Client]
 	// changesUsers: the present command may remove the session's own user, and then closes the connection itself.
 	changesUsers atomic.Bool

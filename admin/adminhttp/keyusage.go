@@ -104,7 +104,7 @@ func databaseUsage(shares []keyspace.Share, prefixes [][]byte) (d adminapi.Datab
 }
 
 // getUsage handles GET /admin/usage. It needs a login as the activity does, and the right to INFO, which counts the keys of all databases too.
-// Of the largest keys, it shows the keys that the user may read.
+// It shows the user's databases, and of the largest keys those that the user may read. Only a user who may read all keys can have them all read.
 func (api *API) getUsage(w http.ResponseWriter, r *http.Request) {
 	c, ok := api.authorizeViewer(w, r)
 	if !ok {
@@ -114,17 +114,23 @@ func (api *API) getUsage(w http.ResponseWriter, r *http.Request) {
 		refuse(w, fmt.Errorf("this admin command needs the right to run info, which the user %q lacks: choose another user with --user", c.user.Name()))
 		return
 	}
+	exact, readsAll := r.URL.Query().Get("exact") == "1", c.owner || c.user.MayReadAll()
+	if exact && !readsAll {
+		refuse(w, fmt.Errorf("--exact needs the right to read all keys, which the user %q lacks: choose another user with --user", c.user.Name()))
+		return
+	}
 	core := api.servingCore()
 	if core == nil {
 		http.Error(w, "this node serves no clients yet: ask another member with --addr", http.StatusServiceUnavailable)
 		return
 	}
 	usage, sample := &api.sampledUsage, int64(usageSample)
-	if r.URL.Query().Get("exact") == "1" {
+	if exact {
 		usage, sample = &api.exactUsage, 0
 	}
 	report := usage.advance(r.Context(), core.Keyspace(), server.ObserverOf(api.node.Server()).Prefixes(), sample)
-	if !c.owner && !c.user.MayReadAll() {
+	if !readsAll {
+		report.Databases = slices.DeleteFunc(report.Databases, func(d adminapi.DatabaseUsage) bool { return !c.user.MayIn(uint8(d.DB), "dbsize") })
 		report.Largest = slices.DeleteFunc(report.Largest, func(k adminapi.LargeKey) bool { return k.Cut() || !c.user.MayReadIn(uint8(k.DB), k.Key) })
 		report.Denied = []string{adminapi.PartLargest}
 	}

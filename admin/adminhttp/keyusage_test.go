@@ -65,7 +65,9 @@ func TestUsageEqualsMemoryUsage(t *testing.T) {
 func TestUsageNeedsRights(t *testing.T) {
 	r := newRig(t, "secret")
 	r.do("MSET shop:1 v bank:1 v")
-	r.do("ACL SETUSER shop on >pw ~shop:* +@read +info")
+	r.do("MOVE bank:1 1")
+	r.do("SET bank:2 v")
+	r.do("ACL SETUSER shop on >pw db=0 ~shop:* +@read +info")
 	r.do("ACL SETUSER app on >pw ~* +@read")
 	for _, v := range []visit{{from: loopback}, {from: loopback, user: "app", password: "pw"}, {from: loopback, password: "secret", noHeader: true}} {
 		if w := r.send(v, http.MethodGet, adminapi.UsagePath, nil); w.Code != http.StatusForbidden {
@@ -73,10 +75,13 @@ func TestUsageNeedsRights(t *testing.T) {
 		}
 	}
 	limited := r.usage(visit{from: elsewhere, user: "shop", password: "pw"})
-	if len(limited.Largest) != 1 || string(limited.Largest[0].Key) != "shop:1" || len(limited.Denied) != 1 {
+	if len(limited.Largest) != 1 || string(limited.Largest[0].Key) != "shop:1" || len(limited.Denied) != 1 || len(limited.Databases) != 1 {
 		t.Errorf("shop sees %+v", limited)
 	}
-	if all := r.usage(visit{from: elsewhere, password: "secret"}); len(all.Largest) != 2 || len(all.Denied) != 0 {
+	if w := r.send(visit{from: elsewhere, user: "shop", password: "pw"}, http.MethodGet, adminapi.UsagePath+"?exact=1", nil); w.Code != http.StatusForbidden {
+		t.Errorf("shop may read all keys: %d %s", w.Code, w.Body)
+	}
+	if all := r.usage(visit{from: elsewhere, password: "secret"}); len(all.Largest) != 3 || len(all.Denied) != 0 {
 		t.Errorf("the default user sees %+v", all)
 	}
 }

@@ -14,7 +14,7 @@ const (
 	longestTarget = 50 * time.Millisecond
 	// sharedTarget replaces a longer target while several users are active. Admitted work runs in the order of arrival, so even a user who
 	// never waits at the gate meets this delay.
-	sharedTarget = 5 * time.Millisecond
+	sharedTarget = 3 * time.Millisecond
 	// shortestWindow keeps a few quick operations from deciding on the limit.
 	shortestWindow = 10 * time.Millisecond
 	// slack is how many times its base delay an operation may take, if that is more than the target.

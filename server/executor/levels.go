@@ -123,13 +123,13 @@ func levelOf(levels consistency.Levels, write bool) quorum.Choice {
 }
 
 // stricter returns LINEAR if that is one of the levels. Otherwise it returns the level that guarantees more replicas; a if both guarantee the same,
-// unless b is LOCAL_QUORUM, whose datacenter may have more than one replica.
+// unless b also needs a majority within a datacenter.
 func stricter(t *topology.Topology, a, b quorum.Choice, slot object.Slot) quorum.Choice {
 	if a == b || a.Level == quorum.Linear {
 		return a
 	}
 	more := leastAcks(t, b, slot) - leastAcks(t, a, slot)
-	if b.Level == quorum.Linear || more > 0 || more == 0 && b.Level == quorum.LocalQuorum {
+	if b.Level == quorum.Linear || more > 0 || more == 0 && (b.Level == quorum.LocalQuorum || b.Level == quorum.EachQuorum) {
 		return b
 	}
 	return a

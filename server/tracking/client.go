@@ -62,6 +62,9 @@ func (c *Client) PrefixSizes() (count, bytes int64) {
 	return int64(len(c.prefixes)), bytes
 }
 
+// Broadcasts reports whether the client has chosen BCAST.
+func (c *Client) Broadcasts() bool { return c != nil && c.bcast }
+
 // NoLoop reports whether the client wants no invalidations for its own writes.
 func (c *Client) NoLoop() bool { return c != nil && c.noLoop }
 

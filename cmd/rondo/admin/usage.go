@@ -116,7 +116,7 @@ func largestTable(u *adminapi.KeyUsage) []string {
 	}
 	lines := columnsOf(rows, 2, 3)
 	if slices.Contains(u.Denied, adminapi.PartLargest) {
-		lines = append(lines, "Keys that your user may not read are left out.")
+		lines = append(lines, "Keys and databases that your user may not read are left out.")
 	}
 	return lines
 }

@@ -94,6 +94,18 @@ func TestActionLog(t *testing.T) {
 	}
 }
 
+func TestFlushThatFailsMayHaveDeletedKeys(t *testing.T) {
+	servertest.RunVirtual(t, "one of three nodes is down", func(t *testing.T) {
+		log := new(actions)
+		w := servertest.NewCluster(t, 3, 2, log.option).Settled()
+		w.Kill(2, 2)
+		reply := w.Dial(0).Do("FLUSHDB")
+		if got := log.take(); !reply.IsError() || !strings.HasPrefix(got, "default flushdb unknown database 0") {
+			t.Errorf("%s logs %q", servertest.Show(reply), got)
+		}
+	})
+}
+
 // quieting is a table with the one setting log.level, which CONFIG SET turns to warn.
 type quieting struct {
 	server.ConfigTable

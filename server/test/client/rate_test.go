@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -131,6 +132,26 @@ func TestEndOfAWaitForTheRate(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The commands that wait for a rate must not keep the memory of all clients for as long as they wait.
+func TestWaitForTheRateLeavesMemoryToOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := servertest.NewServer(t, func(o *server.Options) {
+			o.Settings.ClientMemory = server.ClientMemoryLimits{Total: 1 << 20, Ceiling: 4 << 20}
+		})
+		other, value := r.DialForward(), strings.Repeat("v", 100<<10)
+		setBatch(other, "rate=1")
+		for range 40 {
+			c := dialBatch(r)
+			go func() { _, _ = c.Conn.Write(servertest.Encode("SET", "k", value)) }() // the server may close the connection
+		}
+		time.Sleep(10 * time.Second)
+		if stats := other.Do("INFO", "stats").Str; strings.Contains(stats, "evicted_clients:0\r") {
+			t.Error("no waiting client was closed")
+		}
+		other.Do("CLIENT", "KILL", "USER", "batch")
+	})
 }
 
 // fillTheLine returns three clients whose SET waits for a rate of 1.

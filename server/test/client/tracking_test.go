@@ -724,3 +724,17 @@ func TestSharedScriptsAreTracked(t *testing.T) {
 		}
 	})
 }
+
+func TestBroadcastsEndWithTheLossOfADatabase(t *testing.T) {
+	servertest.RunVirtual(t, "standalone", func(t *testing.T) {
+		r := servertest.NewServer(t)
+		admin := r.DialForward()
+		setBatch(admin, "alldbs")
+		broadcast, cache := dialBatch(r), dialBatch(r)
+		broadcast.Want("OK", "CLIENT", "TRACKING", "ON", "BCAST")
+		cache.Want("OK", "CLIENT", "TRACKING", "ON")
+		setBatch(admin, "db=0")
+		broadcast.WantEnd()
+		cache.Want("PONG", "PING")
+	})
+}

@@ -67,6 +67,7 @@ func TestAtInMulti(t *testing.T) {
 			{"MULTI; SET k v; AT ALL GET k; AT ONE GET k", "write ALL ALL"},
 			{"MULTI; AT ALL SET k v; AT LINEAR GET k", "write LINEAR LINEAR"},
 			{"MULTI; AT ONE SET k v; AT LOCAL_QUORUM SET k v", "write LOCAL_QUORUM LOCAL_QUORUM"},
+			{"MULTI; SET k v; AT EACH_QUORUM SET k v", "write EACH_QUORUM EACH_QUORUM"},
 			{"MULTI; AT ALL EVAL return(redis.call('incr',KEYS[1])) 1 n", "write ALL ALL"},
 			{"MULTI; AT ALL SET k v; DISCARD; MULTI; SET k v", "write QUORUM QUORUM"},
 		} {
