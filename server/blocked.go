@@ -65,6 +65,13 @@ func (s *session) runWaiting(e *entry, args [][]byte) {
 		}
 	}
 	s.answer()
+	if s.login.Limiter() != nil { // it may have waited for the rate, and would take an element that was pushed after its client had gone
+		s.out.checkClient()
+		if s.out.broken {
+			s.out.abort()
+			return
+		}
+	}
 	s.lastCmd.Store(e.cmd)
 	b := blocking{s: s, t: s.pipe.push(e, args, s.db), e: e, args: args}
 	b.t.silent = s.nextSilent()

@@ -135,11 +135,13 @@ func TestKillOfAUserReachesAllPortsOfPeers(t *testing.T) {
 func TestLongClientListOfAPeerHasPages(t *testing.T) {
 	far := newSharingServer(t, nil)
 	near := newSharingServer(t, far)
-	for range 5 {
-		far.named(far.data, strings.Repeat("w", server.ClientPageBytes/2))
+	const nameBytes = 4000
+	const clients = 5 * server.ClientPageBytes / 2 / nameBytes
+	for range clients {
+		far.named(far.data, strings.Repeat("w", nameBytes))
 	}
-	if got := strings.Count(servertest.Show(near.Dial(near.data).Do("CLIENT", "LIST")), " name=w"); got != 5 {
-		t.Errorf("%d of 5 clients are listed", got)
+	if got := strings.Count(servertest.Show(near.Dial(near.data).Do("CLIENT", "LIST")), " name=w"); got != clients {
+		t.Errorf("%d of %d clients are listed", got, clients)
 	}
 	if got := near.pages.Load(); got != 3 {
 		t.Errorf("%d pages, want 3", got)

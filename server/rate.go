@@ -36,7 +36,7 @@ func (s *session) awaitRate(limiter *acl.Limiter, n int) bool {
 	s.sendAll()
 	s.awaitsRate.Store(true)
 	defer s.awaitsRate.Store(false)
-	granted := limiter.Wait(n, acl.Waiter{Killed: s.conn.Done(), Stopping: s.srv.closed, GaveUp: s.gaveUp})
+	granted := limiter.Wait(n, acl.Waiter{Killed: s.conn.Done(), Stopping: s.srv.closed, Closed: s.conn.PeerClosed, GaveUp: s.gaveUp})
 	s.exec.Since, s.exec.Topology = s.srv.nanos(), s.srv.topology()
 	s.refreshLogin()
 	if s.conn.Ended() {

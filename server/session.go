@@ -174,7 +174,7 @@ func (s *session) Closed(err error) {
 	s.srv.oldMaps.ledger.Release(&s.ledgerEntry)
 	s.srv.sessions.remove(s)
 	if why := s.conn.CloseReason(); why != "" {
-		s.srv.log.Warn("connection cut", "client", s.addr, "id", s.id, "reason", why)
+		s.srv.log.Warn("connection cut", "client", s.addr, "id", s.id, "user", s.login.Name(), "reason", why)
 	} else if err != nil {
 		s.srv.log.Debug("connection closed", "client", s.addr, "id", s.id, "err", err)
 	}

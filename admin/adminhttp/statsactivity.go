@@ -184,7 +184,7 @@ func ActivityFor(user Rights, a adminapi.Activity) adminapi.Activity {
 
 // The replies to a request for activity that is not authorized.
 const (
-	activityPasswordText = "keys, commands and clients need the node's requirepass or a user's password: " + loginAdvice
+	activityPasswordText = "usage, keys, commands and clients need the node's requirepass or a user's password: " + loginAdvice
 	activityLocalText    = "a node without requirepass shows keys, commands and clients only to its own machine: run the command there, with --addr 127.0.0.1:PORT"
 )
 

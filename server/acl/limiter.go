@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -13,6 +14,8 @@ const (
 	burstsPerSecond = 20
 	// patience is the wait in line after which a client may have given up, and repeated its commands at another node.
 	patience = time.Second
+	// A client that has closed its connection within sendAndClose has done so on purpose, and its commands must run.
+	sendAndClose = 250 * time.Millisecond
 )
 
 // Limiter holds all connections of one user on this node to the user's rate. Any goroutine may use it.
@@ -56,6 +59,8 @@ func (l *Limiter) Allow(n int) bool { return l.bucket.AllowN(time.Now(), n) }
 type Waiter struct {
 	// Killed and Stopping end the wait when they are closed.
 	Killed, Stopping <-chan struct{}
+	// Closed reports whether the client has closed its side of the connection. Another goroutine calls it.
+	Closed func() bool
 	// GaveUp reports whether the client has gone. It is called once after a long wait in line, and true ends the wait.
 	GaveUp func() bool
 }
@@ -63,17 +68,12 @@ type Waiter struct {
 // Wait waits until n commands may run, and counts them. It returns false if w has ended the wait, or if the user's rate has changed.
 func (l *Limiter) Wait(n int, w Waiter) bool {
 	began := time.Now()
-	select {
-	case l.line <- struct{}{}:
-	case <-l.replaced:
-		return false
-	case <-w.Killed:
-		return false
-	case <-w.Stopping:
+	entered, stayed := l.enter(w)
+	if !entered {
 		return false
 	}
 	defer func() { <-l.line }()
-	if time.Since(began) >= patience && w.GaveUp() {
+	if stayed && time.Since(began) >= patience && w.GaveUp() {
 		return false
 	}
 	reserved := l.bucket.ReserveN(time.Now(), n)
@@ -88,4 +88,18 @@ func (l *Limiter) Wait(n int, w Waiter) bool {
 	}
 	reserved.Cancel()
 	return false
+}
+
+// enter waits until a connection is the first in line. stayed says that its client was still there after sendAndClose.
+func (l *Limiter) enter(w Waiter) (entered, stayed bool) {
+	var there atomic.Bool
+	defer time.AfterFunc(sendAndClose, func() { there.Store(!w.Closed()) }).Stop()
+	select {
+	case l.line <- struct{}{}:
+		return true, there.Load()
+	case <-l.replaced:
+	case <-w.Killed:
+	case <-w.Stopping:
+	}
+	return false, false
 }

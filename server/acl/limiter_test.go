@@ -19,7 +19,7 @@ func TestLeavingTheLineCostsNothing(t *testing.T) {
 		ran := make([]time.Duration, 5)
 		var wg sync.WaitGroup
 		for i := range ran {
-			w := Waiter{GaveUp: func() bool { return i == 3 }}
+			w := Waiter{Closed: func() bool { return false }, GaveUp: func() bool { return i == 3 }}
 			if i == 0 {
 				w.Killed = killed
 			}
