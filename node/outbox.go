@@ -42,9 +42,8 @@ func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err 
 	box, others := outbox.New(o.ID, o.Ceiling), o.Questions
 	o.Outbox, o.Questions = box, func(e *ask.Exchange) {
 		r.asks = e
-		if e.Handle(ask.Outbox, r.archive.Answer); others != nil {
-			others(e)
-		}
+		e.Handle(ask.Outbox, r.archive.Answer)
+		others(e)
 	}
 	r.archive, err = delivery.NewArchive(n.store, box, delivery.ArchiveOptions{
 		Location: cfg.BackupTo, Storage: repository.OptionsOf(cfg, os.Environ()), Cluster: n.archivedCluster, Site: n.site(cfg),

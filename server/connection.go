@@ -98,8 +98,9 @@ func (s *session) logOut() {
 	s.applyLogin()
 }
 
-// applyLogin updates the consistency levels and request limits, which depend on the user.
+// applyLogin updates the share of the node, the consistency levels and the request limits, which depend on the user.
 func (s *session) applyLogin() {
+	s.exec.User = s.login.Name()
 	s.exec.Levels.SetUser(s.login.Levels())
 	s.conn.SetAuthenticated(s.login.Authenticated())
 }

@@ -167,6 +167,18 @@ func (t *dispatchTable) find(name []byte) *entry {
 	}
 }
 
+// entryOf returns the entry of a command or subcommand; nil if there is none.
+func (t *dispatchTable) entryOf(args [][]byte) *entry {
+	if len(args) == 0 {
+		return nil
+	}
+	e := t.find(args[0])
+	if e != nil && len(e.subs) > 0 && len(args) > 1 {
+		return e.sub(args[1])
+	}
+	return e
+}
+
 // nameHash is FNV-1a over the name in lower case. It uses 32 bytes at most, so a long name costs no more.
 func nameHash(name []byte) uint32 {
 	h := uint32(2166136261)

@@ -28,7 +28,6 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.exec.BeginPipeline(len(cmds))
 	s.exec.Levels.SetPolicy(s.srv.policy.Load())
 	s.refreshLogin()
-	s.exec.User = s.login.Name()
 	s.out.box.OpenIfRequested()
 	for prefetched, fetched, paid := 0, 0, 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
 		if s.pipe.used >= chunkSteps || s.pipe.held+s.exec.ReplyBytes() >= chunkBytes {
@@ -297,7 +296,6 @@ func (s *session) runHandler(e *entry, args [][]byte) {
 	if !e.free {
 		s.answer()
 		s.refreshLogin() // the command may have changed the user, or waited while another client did
-		s.exec.User = s.login.Name()
 	}
 	if s.out.announcing == nil {
 		s.releasePushes()

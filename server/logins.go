@@ -101,7 +101,7 @@ func (l *Login) May(words ...string) bool { return l.MayIn(0, words...) }
 func (l *Login) MayIn(db uint8, words ...string) bool {
 	var as acl.Login
 	args := argsOf(words)
-	e := l.entryOf(args)
+	e := l.srv.table.entryOf(args)
 	return e != nil && l.resume(&as) && !(as.Unconfirmed() && e.touchesData()) && as.Rights().In(db).Check(e.cmd, args).Reason == rights.Allowed
 }
 
@@ -135,18 +135,6 @@ func (l *Login) readers() (all []*resp.Command) {
 	return all
 }
 
-// entryOf returns the entry of a command or subcommand; nil if there is none.
-func (l *Login) entryOf(args [][]byte) *entry {
-	if len(args) == 0 {
-		return nil
-	}
-	e := l.srv.table.find(args[0])
-	if e != nil && len(e.subs) > 0 && len(args) > 1 {
-		return e.sub(args[1])
-	}
-	return e
-}
-
 const (
 	// localReplyBytes limits a reply of Login.Do.
 	localReplyBytes = 4 << 20
@@ -164,7 +152,7 @@ const (
 func (l *Login) Do(ctx context.Context, db int, words ...string) resp.Value {
 	s, out := l.srv.localSession(l.remote)
 	args := argsOf(words)
-	switch e := l.entryOf(args); {
+	switch e := l.srv.table.entryOf(args); {
 	case !l.resume(&s.login):
 		return resp.ErrNoAuth.Value()
 	case db < 0 || db >= databases:

@@ -57,11 +57,7 @@ func (s *session) gaveUp() bool {
 // countRated returns how many commands in a row count toward a user's rate, from the first command on.
 func (t *dispatchTable) countRated(cmds [][][]byte) int {
 	for i, args := range cmds {
-		e := t.find(args[0])
-		if e != nil && len(e.subs) > 0 && len(args) > 1 {
-			e = e.sub(args[1])
-		}
-		if e == nil || !e.isRated() {
+		if e := t.entryOf(args); e == nil || !e.isRated() {
 			return i
 		}
 	}

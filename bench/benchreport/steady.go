@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/rondokv/rondo/bench"
@@ -20,14 +19,11 @@ func SteadyName(run bench.SteadyRun) string { return "steady-" + string(run) }
 
 // SteadyBlock shows the p99 against the rate. REQUIRES: the report has a system.
 func SteadyBlock(r bench.SteadyReport, commit string) Block {
-	var names, programs []string
+	var systems []system
 	for _, s := range r.Systems {
-		names, programs = append(names, s.Name), append(programs, s.Name+" "+s.Version)
+		systems = append(systems, system{s.Name, s.Version})
 	}
-	programs[0] = Version(programs[0], commit)
-	if len(names) > 1 {
-		r.Setup += ". Cells show " + strings.Join(names, ", then ")
-	}
+	head := heading{day: r.Date, machine: r.Machine, setup: r.Setup}.comparing(systems, commit, "Cells")
 	t := table{{"Step", "Rate", "Replies/s", "p50 ms", "p99 ms", "CPU us", "Read KB", "Written KB", "Errors"}}
 	for i, first := range r.Systems[0].Results {
 		cells := steadyCells(first)
@@ -45,7 +41,7 @@ func SteadyBlock(r bench.SteadyReport, commit string) Block {
 		t.add(append([]string{string(first.Step), rate}, cells...)...)
 	}
 	return Block{
-		Name: SteadyName(r.Run), Text: heading{r.Date, r.Machine, strings.Join(programs, ", "), r.Setup}.String() + t.String(),
+		Name: SteadyName(r.Run), Text: head.String() + t.String(),
 		Title: "Latency by rate, with more data than memory",
 		Draw:  func(w io.Writer, title string) error { return drawSteady(w, title, r.Systems) },
 	}

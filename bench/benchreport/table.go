@@ -32,6 +32,23 @@ func (h heading) String() string {
 	return fmt.Sprintf("Measured on %s: %s; %s.\nSetup: %s.\n\n", h.day, h.machine, h.versions, h.setup)
 }
 
+// system is a program in a comparison.
+type system struct{ name, version string }
+
+// comparing completes the heading of a table that shows some systems side by side. The first is Rondo, at a commit. groups names the groups of figures.
+func (h heading) comparing(systems []system, commit, groups string) heading {
+	var names, programs []string
+	for _, s := range systems {
+		names, programs = append(names, s.name), append(programs, s.name+" "+s.version)
+	}
+	programs[0] = Version(programs[0], commit)
+	h.versions = strings.Join(programs, ", ")
+	if len(names) > 1 {
+		h.setup += ". " + groups + " show " + strings.Join(names, ", then ")
+	}
+	return h
+}
+
 // Version adds the commit, if it is known, to the version that Rondo reported.
 func Version(reported, commit string) string {
 	if commit == "" {

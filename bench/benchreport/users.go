@@ -15,14 +15,11 @@ const UsersName = "users"
 
 // UsersBlock shows a light user's latency beside each batch job. REQUIRES: the report has a system.
 func UsersBlock(r bench.UsersReport, commit string) Block {
-	var names, programs []string
+	var systems []system
 	for _, s := range r.Systems {
-		names, programs = append(names, s.Name), append(programs, s.Name+" "+s.Version)
+		systems = append(systems, system{s.Name, s.Version})
 	}
-	programs[0] = Version(programs[0], commit)
-	if len(names) > 1 {
-		r.Setup += ". Pairs show " + strings.Join(names, ", then ")
-	}
+	head := heading{day: r.Date, machine: r.Machine, setup: r.Setup}.comparing(systems, commit, "Pairs")
 	t := table{{"Batch job", "Batch user's rule", "GETEX p50 ms", "GETEX p99 ms", "SETs a second"}}
 	for _, first := range r.Systems[0].Results {
 		var p50, p99, sets []string
@@ -38,7 +35,7 @@ func UsersBlock(r bench.UsersReport, commit string) Block {
 		}
 		t.add(jobName(first.Job), jobRule(first.Job), strings.Join(p50, ", "), strings.Join(p99, ", "), strings.Join(sets, ", "))
 	}
-	return Block{Name: UsersName, Text: heading{r.Date, r.Machine, strings.Join(programs, ", "), r.Setup}.String() + t.String()}
+	return Block{Name: UsersName, Text: head.String() + t.String()}
 }
 
 func jobName(job bench.BatchJob) string {

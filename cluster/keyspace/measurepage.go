@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"cmp"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -115,6 +114,7 @@ type pageMeter struct {
 	*scan
 	prefixes object.PrefixTable[int] // the indexes into Footprint.Shares
 	page     measurePage
+	rowKey   []byte // scratch memory of count
 
 	// Of the read under way:
 	stride  int64
@@ -165,13 +165,9 @@ func (w *pageMeter) count(rk object.RowKey, state *object.KeyState, t object.Typ
 		return
 	}
 	name := rk.Ref.Name
-	size := state.Row.Size(state.Database).Total(object.ScanKeyLen + uvarintLen(len(name)) + len(name))
+	w.rowKey = object.AppendRowKey(w.rowKey[:0], w.o.Secret, rk.Slot, rk.Ref, nil)
+	size := state.Row.Size(state.Database).Total(len(w.rowKey))
 	w.page.Read++
 	w.page.addShare(w.db, w.prefixes.Find(name), Share{Keys: w.stride, Bytes: w.stride * size})
 	w.page.offer(LargeKey{DB: w.db, Name: name[:min(len(name), largeNameBytes)], NameBytes: len(name), Type: t, Bytes: size})
-}
-
-func uvarintLen(n int) int {
-	var room [binary.MaxVarintLen64]byte
-	return binary.PutUvarint(room[:], uint64(n))
 }
