@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/rondokv/rondo/server/quota"
 	"github.com/rondokv/rondo/test/servertest"
@@ -103,6 +104,10 @@ func TestTheClientWithTheMostStateIsClosed(t *testing.T) {
 		watch.send(r, large, "a", 2000)
 		watch.send(r, small, "b", 200)
 		watch.send(r, small, "c", 600)
+		synctest.Wait() // no time passes, or the larger client would be closed as stalled
+		if open := len(r.Clients()); open != 1 {
+			t.Errorf("%d connections are open", open)
+		}
 		large.WantEnd()
 		small.Want("PONG", "PING")
 	})
