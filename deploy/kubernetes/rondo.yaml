@@ -236,7 +236,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: controller
-        image: "registry.example.com/rondo:0.8.0"
+        image: "registry.example.com/rondo:0.9.0"
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -307,7 +307,7 @@ spec:
           matchLabels: {app.kubernetes.io/name: rondo}
       containers:
       - name: rondo
-        image: "registry.example.com/rondo:0.8.0"
+        image: "registry.example.com/rondo:0.9.0"
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
