@@ -261,6 +261,10 @@ func clusterSettings() []Setting {
 			Doc:   "Who admits joining nodes. `auto`: the cluster, after 10 seconds. `manual`: [an operator](operations.md#change-the-ring-manually). Give all nodes the same value.",
 			codec: enum(func(c *Config) *Rebalance { return &c.Rebalance }, RebalanceAuto, RebalanceManual),
 		}, {
+			Name: "upgrade.finish", Group: groupCluster,
+			Doc:   "Who finishes an [upgrade](upgrade.md), which ends the way back. `auto`: the cluster, after its last node. `manual`, on any member: `rondo admin ring finish-upgrade`.",
+			codec: enum(func(c *Config) *UpgradeFinish { return &c.UpgradeFinish }, UpgradeFinishAuto, UpgradeFinishManual),
+		}, {
 			Name: "transfer.rate", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
 			Doc:   "Limit in bytes a second on each node's moves, repairs and hints together.",
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.TransferRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.TransferRate }),

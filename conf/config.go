@@ -55,6 +55,16 @@ const (
 	RebalanceManual Rebalance = "manual"
 )
 
+// UpgradeFinish says who finishes an upgrade, after which no node can go back to the earlier release.
+type UpgradeFinish string
+
+const (
+	// UpgradeFinishAuto lets the nodes finish as soon as all members run this release.
+	UpgradeFinishAuto UpgradeFinish = "auto"
+	// UpgradeFinishManual holds the upgrade of the whole cluster until rondo admin ring finish-upgrade.
+	UpgradeFinishManual UpgradeFinish = "manual"
+)
+
 // LogFormat is how log lines are written.
 type LogFormat string
 
@@ -107,6 +117,7 @@ type Config struct {
 	Join          string // host:port,...: nodes of the ring to be admitted to; see JoinList
 	Replace       string // the lost member whose partitions this node takes over
 	Rebalance     Rebalance
+	UpgradeFinish UpgradeFinish
 	TransferRate  int64 // bytes a second that moving partitions may take; 0 no bound
 	ClusterName   string
 	Replicas      int    // configured N; a ring of one keeps one copy
@@ -260,6 +271,7 @@ func Default() Config {
 		ClusterCommands:         true,
 		Sentinel:                Off,
 		Rebalance:               RebalanceAuto,
+		UpgradeFinish:           UpgradeFinishAuto,
 		PipelineOrder:           PipelineOrderStrict,
 		TransferRate:            64 * mb,
 		ClusterName:             "rondo",
