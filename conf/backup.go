@@ -77,7 +77,7 @@ func backupSettings() []Setting {
 	return []Setting{
 		{
 			Name: "backup.to", Group: groupBackup,
-			Doc: "Repository for [backups](backup.md). Not set: each node keeps its backups in `dir`.",
+			Doc: "Repository for [backups](backup.md). Default: local backups in `dir`.",
 			codec: textCodec(KindText, ExpectLocation, func(c *Config) *string { return &c.BackupTo }, func(text string) (string, bool) {
 				if text == "" {
 					return "", true
@@ -90,36 +90,36 @@ func backupSettings() []Setting {
 			codec: textCodec(KindList, "public keys from rondo backup keygen, such as age1...,age1...", func(c *Config) *string { return &c.BackupPublicKeys }, parsePublicKeys),
 		}, {
 			Name: "backup.key-file", Group: groupBackup, Private: true,
-			Doc: "File with the private keys of encrypted backups.",
+			Doc: "Private keys of encrypted backups.",
 			codec: textCodec(KindPath, "the path of a file", func(c *Config) *string { return &c.BackupKeyFile },
 				func(text string) (string, bool) { return text, !strings.ContainsRune(text, 0) && !hasPrivateKey(text) }),
 		}, {
 			Name: "backup.continuous", Group: groupBackup, Runtime: true, Ring: true,
-			Doc:   "Upload every write to `backup.to`, and make a backup whenever one is needed, so that the cluster can be [restored to any second](backup.md#restore-to-any-second).",
+			Doc:   "Upload every write to `backup.to`, so that you can [restore to any second](backup.md#restore-to-any-second).",
 			codec: boolean(func(c *Config) *bool { return &c.BackupContinuous }),
 		}, {
 			Name: "backup.schedule", Group: groupBackup, Runtime: true, Ring: true,
-			Doc:   "When the cluster [backs up by itself](backup.md#schedule-backups) to `backup.to`.",
+			Doc:   "When the cluster [backs up](backup.md#schedule-backups) to `backup.to`.",
 			codec: withWord(textCodec(KindDuration, expectSchedule, schedule, parseSchedule), expectSchedule, Off, "", schedule),
 		}, {
 			Name: "backup.keep", Group: groupBackup, Runtime: true, Ring: true,
-			Doc:   "How far back you can restore. The cluster [deletes its older automatic backups](backup.md#schedule-backups). With `off`, it deletes nothing.",
+			Doc:   "How far back you can restore. Older automatic backups are [deleted](backup.md#schedule-backups).",
 			codec: withWord(duration("", span{lo: 10 * time.Second, hi: 3650 * day}, keep), "a duration from 10s to 3650d, such as 14d, or off", Off, 0, keep),
 		}, {
 			Name: "backup.endpoint", Group: groupBackup, Secret: true, Private: true,
-			Doc:   "URL of the S3 server. Not set: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",
+			Doc:   "URL of the S3 server. Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3.",
 			codec: s3Endpoint(func(c *Config) *string { return &c.BackupEndpoint }),
 		}, {
 			Name: "backup.region", Group: groupBackup, Private: true,
-			Doc:   "Region of the bucket. Not set: `AWS_REGION`, `AWS_DEFAULT_REGION`, or the region that the server reports.",
+			Doc:   "Region of the bucket. Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, or the server's answer.",
 			codec: s3Region(func(c *Config) *string { return &c.BackupRegion }),
 		}, {
 			Name: "backup.ca", Group: groupBackup, Private: true,
-			Doc:   "Authorities that sign the certificate of the S3 server, in PEM, in addition to those of the system. Not set: `AWS_CA_BUNDLE`.",
+			Doc:   "Additional authorities for the S3 server's certificate, in PEM. Default: `AWS_CA_BUNDLE`.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.BackupCA }),
 		}, {
 			Name: "backup.access-key", Group: groupBackup, Secret: true, Private: true,
-			Doc:   "Access key id for S3. Not set: `AWS_ACCESS_KEY_ID`, or the AWS credentials file.",
+			Doc:   "Access key id for S3. Default: `AWS_ACCESS_KEY_ID`, or the AWS credentials file.",
 			codec: password(1024, func(c *Config) *string { return &c.BackupAccessKey }),
 		}, {
 			Name: "backup.secret-key", Group: groupBackup, Secret: true, Private: true,
@@ -127,19 +127,19 @@ func backupSettings() []Setting {
 			codec: password(1024, func(c *Config) *string { return &c.BackupSecretKey }),
 		}, {
 			Name: "backup.instance-role", Group: groupBackup, Private: true,
-			Doc:   "Get S3 credentials from the role of the EC2 instance, the ECS task or the Kubernetes service account. Without this setting or `tier.instance-role`, Rondo never contacts a metadata service.",
+			Doc:   "Get S3 credentials from the EC2 instance, ECS task or Kubernetes service account. Without this setting or `tier.instance-role`, Rondo never contacts a metadata service.",
 			codec: boolean(func(c *Config) *bool { return &c.BackupInstanceRole }),
 		}, {
 			Name: "backup.virtual-host", Group: groupBackup, Private: true,
-			Doc:   "Always put the bucket into the host name, as in `bucket.s3.example.com`. Otherwise the bucket is in the path, except at Amazon, Google and Alibaba.",
+			Doc:   "Put the bucket into the host name instead of the path. Amazon, Google and Alibaba get this form anyway.",
 			codec: boolean(func(c *Config) *bool { return &c.BackupVirtualHost }),
 		}, {
 			Name: "backup.encryption", Group: groupBackup, Private: true,
-			Doc:   "Server-side encryption that each upload asks for. Not set: the default of the bucket.",
+			Doc:   "Server-side encryption of uploads. Default: the bucket's setting.",
 			codec: s3Encryption(func(c *Config) *string { return &c.BackupEncryption }),
 		}, {
 			Name: "backup.kms-key", Group: groupBackup, Private: true,
-			Doc:   "KMS key that encrypts the uploads. It implies `backup.encryption: aws:kms`.",
+			Doc:   "KMS key for uploads. It implies `backup.encryption: aws:kms`.",
 			codec: kmsKey(func(c *Config) *string { return &c.BackupKMSKey }),
 		},
 	}

@@ -246,15 +246,15 @@ func clusterSettings() []Setting {
 	return []Setting{
 		{
 			Name: "founders", Group: groupCluster,
-			Doc:   "The first nodes of a [new cluster](install.md#run-a-cluster), including this node. Give all founders the same list, written the same way. Without `founders` or `join`, a new node is standalone.",
+			Doc:   "The first nodes of a [new cluster](install.md#run-a-cluster), including this node. Give all founders an identical list. Without `founders` or `join`, a new node is standalone.",
 			codec: founders(func(c *Config) *string { return &c.Founders }),
 		}, {
 			Name: "join", Group: groupCluster,
-			Doc:   "Members of the cluster that this node [joins](operations.md#add-a-node). One member that answers is enough. It overrides `founders`.",
+			Doc:   "Members of the cluster that this node [joins](operations.md#add-a-node). One must answer. It overrides `founders`.",
 			codec: founders(func(c *Config) *string { return &c.Join }),
 		}, {
 			Name: "replace", Group: groupCluster,
-			Doc:   "The lost member that this new node [replaces](operations.md#replace-a-lost-node). Members ignore it. A node that names itself, and matches no member, simply joins.",
+			Doc:   "The lost member that this new node [replaces](operations.md#replace-a-lost-node). Members ignore it. A node that names itself, and matches no member, joins.",
 			codec: nodeReference(func(c *Config) *string { return &c.Replace }),
 		}, {
 			Name: "rebalance", Group: groupCluster,
@@ -270,7 +270,7 @@ func clusterSettings() []Setting {
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.TransferRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.TransferRate }),
 		}, {
 			Name: "cluster.name", Group: groupCluster,
-			Doc:   "Name of the cluster, which never changes. Nodes with different names ignore each other.",
+			Doc:   "Permanent name of the cluster. Nodes with different names ignore each other.",
 			codec: label(func(c *Config) *string { return &c.ClusterName }),
 		}, {
 			Name: "replicas", Group: groupCluster,
@@ -282,7 +282,7 @@ func clusterSettings() []Setting {
 			codec: copiesByDC(func(c *Config) *string { return &c.ReplicasByDC }),
 		}, {
 			Name: "placement.peers", Group: groupCluster,
-			Doc:   "With how many other nodes a node [shares data](placement.md). `all`: no limit. It is used only when a cluster is founded.",
+			Doc:   "With how many other nodes a node [shares data](placement.md). Used only when a cluster is founded.",
 			codec: peerLimit(),
 		}, {
 			Name: "consistency.read", Group: groupCluster, Runtime: true, Ring: true,
@@ -294,7 +294,7 @@ func clusterSettings() []Setting {
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
 			Name: "plain-transactions", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Replicate most writes below `LINEAR` [without Paxos](consistency.md#with-plain-transactions). That is faster, but after a failure a write can show in part, or return `TIMEOUT`. It implies `multi-by-slot`.",
+			Doc:   "Replicate most writes below `LINEAR` without Paxos, which is faster but has [anomalies](consistency.md#with-plain-transactions). It implies `multi-by-slot`.",
 			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
 		}, {
 			Name: "sync-transactions", Group: groupCluster, Runtime: true, Ring: true,
@@ -302,23 +302,23 @@ func clusterSettings() []Setting {
 			codec: boolean(func(c *Config) *bool { return &c.SyncTransactions }),
 		}, {
 			Name: "multi-by-slot", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Run `MULTI` and commands such as `MGET`, `MSET` and `DEL` over several slots [slot by slot](transactions.md#slot-by-slot), not as one transaction.",
+			Doc:   "Run `MULTI` and commands over several slots [slot by slot](transactions.md#slot-by-slot), not atomically.",
 			codec: boolean(func(c *Config) *bool { return &c.MultiBySlot }),
 		}, {
 			Name: "pipeline-order", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "In which order the commands of a [pipeline](transactions.md#pipelines) take effect in a cluster.",
+			Doc:   "Order of a [pipeline](transactions.md#pipelines)'s commands in a cluster.",
 			codec: enum(func(c *Config) *PipelineOrder { return &c.PipelineOrder }, PipelineOrderStrict, PipelineOrderNormal, PipelineOrderOff),
 		}, {
 			Name: "transaction-max-keys", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "How many keys a [transaction over several slots](limits.md#transactions) may touch.",
+			Doc:   "Keys that a [transaction over several slots](limits.md#transactions) may touch.",
 			codec: integer(1, 10_000_000, func(c *Config) *int { return &c.TransactionKeys }),
 		}, {
 			Name: "transaction-max-bytes", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "How many bytes a transaction over several slots may read and write.",
+			Doc:   "Bytes that a transaction over several slots may read and write.",
 			codec: size(1024, 1*gb, func(c *Config) *int64 { return &c.TransactionBytes }),
 		}, {
 			Name: "transaction-max-time", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "How long a transaction over several slots may take, with its retries.",
+			Doc:   "Time limit of a transaction over several slots, including retries.",
 			codec: duration("a duration from 10ms to 1h, such as 30s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.TransactionTime }),
 		}, {
 			Name: "keyspaces", Group: groupCluster, Runtime: true, Ring: true,
@@ -326,15 +326,15 @@ func clusterSettings() []Setting {
 			codec: keyspaces(func(c *Config) *string { return &c.Keyspaces }),
 		}, {
 			Name: "local-settings", Group: groupCluster,
-			Doc:   "Cluster-wide settings for which this node [keeps its own value](#keep-a-value-on-one-node).",
+			Doc:   "Cluster-wide settings that [stay local](#keep-a-value-on-one-node).",
 			codec: settingNames(func(c *Config) *string { return &c.LocalSettings }),
 		}, {
 			Name: "name", Group: groupCluster,
-			Doc:   "Name of this node, for `rondo admin` and the console. Not set: the host name, with the client port added unless that is 6379.",
+			Doc:   "Name of this node in `rondo admin` and the console. Default: the host name, plus any client port except 6379.",
 			codec: nodeName(func(c *Config) *string { return &c.Name }),
 		}, {
 			Name: "rack", Group: groupCluster,
-			Doc:   "Rack or availability zone of this node. The replicas of a key are put into different racks where there are enough. Not set: a rack of its own.",
+			Doc:   "Rack or availability zone of this node. A key's replicas get different racks if possible. Default: a rack of its own.",
 			codec: place("rack", func(c *Config) *string { return &c.Rack }),
 		}, {
 			Name: "dc", Group: groupCluster,
@@ -342,7 +342,7 @@ func clusterSettings() []Setting {
 			codec: place("datacenter", func(c *Config) *string { return &c.DC }),
 		}, {
 			Name: "weight", Group: groupCluster,
-			Doc:   "Share of the data relative to the other nodes, for unequal hardware.",
+			Doc:   "Share of the data relative to the other nodes.",
 			codec: integer(1, maxWeight, func(c *Config) *int { return &c.Weight }),
 		},
 	}
@@ -353,7 +353,7 @@ func peerSettings() []Setting {
 	return []Setting{
 		{
 			Name: "peer-advertise", Group: groupCluster,
-			Doc:   "Host at which other nodes reach the peer and gossip ports of this one. Not set: the host of this node in `founders`, else the address that it listens at.",
+			Doc:   "Host at which other nodes reach this node. Default: its host in `founders`, or else the address that it listens at.",
 			codec: advertised(func(c *Config) *string { return &c.PeerAdvertise }),
 		}, {
 			Name: "gossip-key", Group: groupCluster, Secret: true,
@@ -369,7 +369,7 @@ func peerSettings() []Setting {
 			codec: dnsName(func(c *Config) *string { return &c.PeerTLSName }),
 		}, {
 			Name: "insecure", Group: groupCluster,
-			Doc:   "Let nodes talk off loopback without `gossip-key` and `peer-tls`. Only for a network that nobody else can reach.",
+			Doc:   "Let nodes talk off loopback without `gossip-key` and `peer-tls`. Only for an isolated network.",
 			codec: boolean(func(c *Config) *bool { return &c.Insecure }),
 		},
 	}

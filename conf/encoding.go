@@ -6,27 +6,27 @@ import "math"
 func encodingSettings() []Setting {
 	count := func(field func(*Config) *int) codec { return integer(0, math.MaxInt32, field) }
 	bytes := func(field func(*Config) *int64) codec { return size(0, 1*tb, field) }
-	const inert = "It has no effect, because "
+	const inert = "No effect: "
 	all := []Setting{
 		{
 			Name: "hash-max-listpack-entries", Redis: "hash-max-ziplist-entries",
-			Doc:   "The most fields of a hash that counts as a listpack.",
+			Doc:   "Most fields of a listpack hash.",
 			codec: count(func(c *Config) *int { return &c.HashEntries }),
 		}, {
 			Name: "hash-max-listpack-value", Redis: "hash-max-ziplist-value", Unit: "bytes",
-			Doc:   "The longest field or value of a hash that counts as a listpack.",
+			Doc:   "Longest field or value of a listpack hash.",
 			codec: bytes(func(c *Config) *int64 { return &c.HashValue }),
 		}, {
 			Name:  "set-max-intset-entries",
-			Doc:   "The most members of a set of integers that counts as an intset.",
+			Doc:   "Most members of an intset.",
 			codec: count(func(c *Config) *int { return &c.IntSetEntries }),
 		}, {
 			Name: "zset-max-listpack-entries", Redis: "zset-max-ziplist-entries",
-			Doc:   "The most members of a sorted set that counts as a listpack.",
+			Doc:   "Most members of a listpack sorted set.",
 			codec: count(func(c *Config) *int { return &c.ZSetEntries }),
 		}, {
 			Name: "zset-max-listpack-value", Redis: "zset-max-ziplist-value", Unit: "bytes",
-			Doc:   "The longest member of a sorted set that counts as a listpack.",
+			Doc:   "Longest member of a listpack sorted set.",
 			codec: bytes(func(c *Config) *int64 { return &c.ZSetValue }),
 		}, {
 			Name: "list-max-listpack-size", Redis: "list-max-ziplist-size", Inert: true,

@@ -42,24 +42,24 @@ func feedSettings() []Setting {
 	return []Setting{
 		{
 			Name: "feed.db", Group: groupFeed, Runtime: true, Ring: true,
-			Doc:   "Turns the [change feed](feed.md) on. This database holds its streams.",
+			Doc:   "Database for the streams of the [change feed](feed.md), which turns the feed on.",
 			codec: withWord(integer(1, databases-1, database), "a database from 1 to 15, or off", "off", 0, database),
 		}, {
 			Name: "feed.prefixes", Group: groupFeed, Runtime: true, Ring: true,
-			Doc:   "The feed covers the keys that begin with one of these prefixes, such as `[\"session:\", \"order:\"]`. Not set: all keys.",
+			Doc:   "Prefixes of the keys that the feed covers. Default: all keys.",
 			codec: textCodec(KindList, expectPrefixes, func(c *Config) *string { return &c.FeedPrefixes }, parsePrefixes),
 		}, {
 			Name: "feed.events", Group: groupFeed, Runtime: true, Ring: true,
-			Doc:   "The classes of events in the feed, with the letters of `notify-keyspace-events`.",
+			Doc:   "Classes of events in the feed, as in `notify-keyspace-events`.",
 			codec: feedClasses(func(c *Config) *string { return &c.FeedEvents }),
 		}, {
 			Name: "feed.keep", Group: groupFeed, Runtime: true, Ring: true,
-			Doc: "How long the feed keeps an entry, whether or not it was read.",
+			Doc: "How long the feed keeps an entry, read or unread.",
 			codec: duration("a duration from 1s to 365d, such as 24h or 7d", span{lo: time.Second, hi: 365 * 24 * time.Hour},
 				func(c *Config) *time.Duration { return &c.FeedKeep }),
 		}, {
 			Name: "feed.max-bytes", Group: groupFeed, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Size limit of all the feed's streams together. The oldest entries are removed, whether or not they were read. `auto` is a tenth of the disk or of `maxmemory`, whichever is smaller, but at least 8 MB.",
+			Doc:   "[Size limit](feed.md#disk-space) of all the feed's streams together. `auto`: a tenth of the disk or of `maxmemory`, whichever is smaller, at least 8mb.",
 			codec: size(64*kb, 64*tb, maxBytes).orWord("auto", Auto, maxBytes),
 		}, {
 			Name: "feed.expired-values", Group: groupFeed, Unit: "bytes", Runtime: true, Ring: true,
@@ -67,11 +67,11 @@ func feedSettings() []Setting {
 			codec: size(1, mb, valueBytes).orWord(Off, 0, valueBytes),
 		}, {
 			Name: "feed.streams", Group: groupFeed, Runtime: true, Ring: true,
-			Doc:   "Number of streams in the feed. Each has the events of an equal range of slots.",
+			Doc:   "Number of the feed's streams, which divide the slots equally.",
 			codec: integer(1, 256, func(c *Config) *int { return &c.FeedStreams }),
 		}, {
 			Name: "outbox.max-bytes", Group: groupFeed, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Size limit of the undelivered records on a node, for the feed and for the continuous backup each. At the limit, the node refuses the writes that the feed covers, or the [restorable range](backup.md#restore-to-any-second) ends.",
+			Doc:   "Size limit of a node's undelivered records, separately for the [feed](feed.md#operation) and the [continuous backup](backup.md#guarantees-and-limits).",
 			codec: size(64*kb, 64*tb, func(c *Config) *int64 { return &c.OutboxMaxBytes }),
 		},
 	}

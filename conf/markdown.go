@@ -47,7 +47,7 @@ func (s Setting) markdownRow() string {
 
 func orDash(text string) string {
 	if text == "" {
-		return "not set"
+		return "unset"
 	}
 	return "`" + text + "`"
 }
@@ -55,6 +55,9 @@ func orDash(text string) string {
 // groupNote returns a paragraph that applies to several settings of a group.
 func groupNote(group string) string {
 	switch group {
+	case groupPlaces:
+		return "An address with an *offset* defaults to `listen`, plus that offset in the port.\n" +
+			"An announced address that *follows* another setting defaults to the host of that setting, unless its port listens on a host of its own.\n\n"
 	case groupCluster:
 		return "Once a node is a member, only `rondo admin ring plan` changes `replicas`, `replicas-by-dc`, `placement.peers`, `rack`, `dc` and `weight`.\n\n"
 	case groupEncodings:
@@ -64,7 +67,7 @@ func groupNote(group string) string {
 }
 
 // commonSyntax matches the parts of Expects that the page leaves out: the kind of value, and an example.
-var commonSyntax = regexp.MustCompile(`a (size|duration|whole number) from |^one of |^the name of a \w+, |, such as [^ ,]+`)
+var commonSyntax = regexp.MustCompile(`a (size|duration|whole number|database) from |^a password of |^one or more |^one of |^the name of a \w+, |, such as [^ ,]+`)
 
 // markdownValues is Expects without the syntax that markdown.txt explains.
 func (s Setting) markdownValues() string {
@@ -75,6 +78,28 @@ func (s Setting) markdownValues() string {
 		return "name"
 	case "backup.region", "tier.region":
 		return "region"
+	case "backup.to", "tier.location":
+		return "location"
+	case "backup.endpoint", "tier.endpoint":
+		return "URL"
+	case "backup.access-key", "backup.secret-key", "tier.access-key", "tier.secret-key":
+		return "credential"
+	case "backup.kms-key", "tier.kms-key":
+		return "id or ARN"
+	case "rack", "dc":
+		return "label"
+	case "replicas-by-dc":
+		return "`eu=3,us=3`, up to 15 together"
+	case "databases.one-slot":
+		return "list of databases from 1 to 15"
+	case "backup.schedule":
+		return "10s to 365d, a UTC time of day (`03:00`), or off"
+	case "maxmemory-clients":
+		return "auto, size, percentage or 0"
+	case "replace":
+		return "name, id or address"
+	case "peer-tls-name":
+		return "DNS name without wildcard"
 	case "consistency.read", "consistency.write":
 		return "[level](consistency.md#the-levels)"
 	case "keyspaces":

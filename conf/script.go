@@ -11,7 +11,7 @@ func scriptSettings() []Setting {
 			codec: duration("whole milliseconds such as 5000 or 5s", span{time.Millisecond, time.Hour, time.Millisecond}, func(c *Config) *time.Duration { return &c.ScriptTime }),
 		}, {
 			Name: "script-max-memory", Group: groupClients, Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Memory limit for the values, pending writes and messages of one script.",
+			Doc:   "[Memory limit](limits.md#scripts) of one script.",
 			codec: size(1*mb, 16*gb, func(c *Config) *int64 { return &c.ScriptMemory }),
 		},
 	}

@@ -16,35 +16,35 @@ func sentinelSettings() []Setting {
 	return []Setting{
 		{
 			Name: "sentinel", Group: groupSentinel,
-			Doc:   "Address of the [Sentinel port](sentinel.md), or `off`. `on`: the host of `listen`, its port + 20000.",
+			Doc:   "Address of the [Sentinel port](sentinel.md), `on` or `off`. Offset with `on`: 20000.",
 			codec: textCodec(KindAddress, expectAddress+", on or off", func(c *Config) *string { return &c.Sentinel }, parseSentinel),
 		}, {
 			Name: "sentinel-data", Group: groupSentinel,
-			Doc:   "Address of the Sentinel data port. Not set: the host of `sentinel`, its port + 1000.",
+			Doc:   "Address of the Sentinel data port. Offset from `sentinel`: 1000.",
 			codec: address(true, false, func(c *Config) *string { return &c.SentinelData }),
 		}, {
 			Name: "sentinel-replica", Group: groupSentinel,
-			Doc:   "Address of the Sentinel replica port, or `off`. Not set: the host of `sentinel-data`, its port + 1000, if that port is free.",
+			Doc:   "Address of the Sentinel replica port, or `off`. Offset from `sentinel-data`: 1000, if that port is free.",
 			codec: address(true, true, func(c *Config) *string { return &c.SentinelReplica }),
 		}, {
 			Name: "sentinel-name", Group: groupSentinel,
-			Doc:   "The master's name that clients ask for. Give all nodes the same value. Not set: `mymaster`.",
+			Doc:   "The master's name, the same on all nodes. Default: `mymaster`.",
 			codec: textCodec(KindText, "at most 63 letters, digits, dots, dashes and underscores", func(c *Config) *string { return &c.SentinelName }, optionalLabel),
 		}, {
 			Name: "sentinel-anonymous", Group: groupSentinel,
-			Doc:   "Let clients ask the Sentinel port for addresses without a password.",
+			Doc:   "Serve addresses on the Sentinel port without a password.",
 			codec: boolean(func(c *Config) *bool { return &c.SentinelAnonymous }),
 		}, {
 			Name: "sentinel-advertise", Group: groupSentinel,
-			Doc:   "Announced address of the Sentinel port. Not set: the host of `advertise`, unless the port has its own host.",
+			Doc:   "Announced address of the Sentinel port. It follows `advertise`.",
 			codec: advertised(func(c *Config) *string { return &c.SentinelAdvertise }),
 		}, {
 			Name: "sentinel-data-advertise", Group: groupSentinel,
-			Doc:   "Announced address of the Sentinel data port. Not set: the host of `sentinel-advertise`, unless the port has its own host.",
+			Doc:   "Announced address of the Sentinel data port. It follows `sentinel-advertise`.",
 			codec: advertised(func(c *Config) *string { return &c.SentinelDataAdvertise }),
 		}, {
 			Name: "sentinel-replica-advertise", Group: groupSentinel,
-			Doc:   "Announced address of the Sentinel replica port. Not set: the host of `sentinel-data-advertise`, unless the port has its own host. If `sentinel-data-advertise` has a port, the replica port needs this setting.",
+			Doc:   "Announced address of the Sentinel replica port. It follows `sentinel-data-advertise`, but is required if that setting has a port.",
 			codec: advertised(func(c *Config) *string { return &c.SentinelReplicaAdvertise }),
 		},
 	}

@@ -8,19 +8,19 @@ func slotMapSettings() []Setting {
 	return []Setting{
 		{
 			Name: "cluster.commands", Group: groupPlaces,
-			Doc:   "Serve cluster clients at `listen`. `no`: that port [looks like a single Redis](clients.md#replace-a-single-redis), as the forwarding port does. Give all nodes the same value.",
+			Doc:   "Serve cluster clients at `listen`. `no`: that port [looks like a single Redis](clients.md#replace-a-single-redis). Give all nodes the same value.",
 			codec: boolean(func(c *Config) *bool { return &c.ClusterCommands }),
 		}, {
 			Name: "cluster.list-replicas", Group: groupPlaces,
-			Doc:   "Open the cluster replica port and list it in the slot map, for clients that [read from replicas](clients.md#read-from-replicas). Give all nodes the same value.",
+			Doc:   "List the cluster replica port in the slot map, for [reads from replicas](clients.md#read-from-replicas). Give all nodes the same value.",
 			codec: boolean(func(c *Config) *bool { return &c.ClusterListReplicas }),
 		}, {
 			Name: "cluster.replica-listen", Group: groupPlaces,
-			Doc:   "Address of the cluster replica port. It needs `cluster.list-replicas`. Not set: the host of `listen`, its port + 2000.",
+			Doc:   "Address of the cluster replica port, which `cluster.list-replicas` opens. Offset: 2000.",
 			codec: address(true, false, func(c *Config) *string { return &c.ClusterReplicaListen }),
 		}, {
 			Name: "cluster.replica-advertise", Group: groupPlaces,
-			Doc:   "Announced address of the cluster replica port. Not set: the host of `advertise`, unless the port has its own host. It is required if `advertise` has another port than `listen`.",
+			Doc:   "Announced address of the cluster replica port. It follows `advertise`, but is required if `advertise` has another port than `listen`.",
 			codec: advertised(func(c *Config) *string { return &c.ClusterReplicaAdvertise }),
 		},
 	}

@@ -45,11 +45,11 @@ func placeSettings() []Setting {
 			codec: address(false, false, func(c *Config) *string { return &c.Listen }),
 		}, {
 			Name: "forward", Group: groupPlaces,
-			Doc:   "Address of the forwarding port, for clients without cluster support. Not set: the host of `listen`, its port + 1000. `off` closes it.",
+			Doc:   "Address of the forwarding port, for clients without cluster support, or `off`. Offset: 1000.",
 			codec: address(true, true, func(c *Config) *string { return &c.Forward }),
 		}, {
 			Name: "unixsocket", Group: groupPlaces, Redis: "unixsocket",
-			Doc:   "Path of a [Unix socket](clients.md#unix-socket) that serves clients like the forwarding port.",
+			Doc:   "A [Unix socket](clients.md#unix-socket) that works like the forwarding port.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.UnixSocket }),
 		}, {
 			Name: "unixsocketperm", Group: groupPlaces, Redis: "unixsocketperm",
@@ -57,19 +57,19 @@ func placeSettings() []Setting {
 			codec: permissions(func(c *Config) *fs.FileMode { return &c.UnixSocketPerm }),
 		}, {
 			Name: "admin", Group: groupPlaces,
-			Doc:   "Address of the admin port, for HTTP. Not set: the host of `listen`, its port + 12000. `off` closes it.",
+			Doc:   "Address of the admin port, for HTTP, or `off`. Offset: 12000.",
 			codec: address(true, true, func(c *Config) *string { return &c.Admin }),
 		}, {
 			Name: "peer", Group: groupPlaces,
-			Doc:   "Address of the peer port, where other nodes connect. Not set: the host of `listen`, its port + 10000.",
+			Doc:   "Address of the peer port, where other nodes connect. Offset: 10000.",
 			codec: address(true, false, func(c *Config) *string { return &c.Peer }),
 		}, {
 			Name: "gossip", Group: groupPlaces,
-			Doc:   "Address of the gossip port, UDP and TCP. Not set: the host of `listen`, its port + 11000.",
+			Doc:   "Address of the gossip port, UDP and TCP. Offset: 11000.",
 			codec: address(true, false, func(c *Config) *string { return &c.Gossip }),
 		}, {
 			Name: "advertise", Group: groupPlaces,
-			Doc:   "Host, or host:port, that cluster clients connect to. Not set: the address of `listen`. If that is a wildcard, [the address that leads to the other nodes](install.md#announced-addresses).",
+			Doc:   "[Address](install.md#announced-addresses) that cluster clients connect to. Default: the address of `listen`.",
 			codec: advertised(func(c *Config) *string { return &c.Advertise }),
 		},
 	}
@@ -83,11 +83,11 @@ func dataSettings() []Setting {
 			codec: enum(func(c *Config) *Durability { return &c.Durability }, DurabilityAlways, DurabilityEverySec, DurabilityNo),
 		}, {
 			Name: "disk.reserve", Group: groupData, Unit: "bytes", Runtime: true,
-			Doc:   "[Free space](failures.md#a-disk-that-is-full) that writes must leave. `auto`: a hundredth of the file system (64mb to 1gb), or a fifth of the data (up to 2gb) if that is more. Above 64gb of data, it is a 32nd of the data, up to 8gb.",
+			Doc:   "[Free space](failures.md#a-disk-that-is-full) that writes must leave. `auto`: the largest of 1% of the file system (64mb to 1gb), 20% of the data (up to 2gb), and 1/32 of the data (up to 8gb).",
 			codec: autoSize(1*mb, 1*tb, func(c *Config) *int64 { return &c.DiskReserve }),
 		}, {
 			Name: "hints.max-bytes", Group: groupData, Unit: "bytes",
-			Doc:   "Size limit of hints. Above it, writes that rely on a hint (ANY, SLOPPY) are refused. `auto`: a tenth of the file system, at least 64mb.",
+			Doc:   "Size limit of hints. Above it, ANY and SLOPPY writes that need a hint are refused. `auto`: a tenth of the file system, at least 64mb.",
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.HintsMaxBytes }),
 		}, {
 			Name: "accept-data-loss", Group: groupData,
@@ -99,19 +99,19 @@ func dataSettings() []Setting {
 			codec: duration("a duration from 1s to 8760h, such as 168h", span{lo: time.Second, hi: 365 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.ScrubInterval }).orOff(func(c *Config) *time.Duration { return &c.ScrubInterval }),
 		}, {
 			Name: "scrub.rate", Group: groupData, Unit: "bytes",
-			Doc:   "Limit in bytes a second on the reads of a scrub, and separately on the reads of an audit. `auto`: enough to read the node's data in a quarter of `scrub.interval`, and at least 8mb.",
+			Doc:   "Limit in bytes a second on a scrub's reads, and separately on an audit's. `auto`: enough to finish in a quarter of `scrub.interval`, at least 8mb.",
 			codec: autoSize(64*1024, 64*gb, func(c *Config) *int64 { return &c.ScrubRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.ScrubRate }),
 		}, {
 			Name: "partition.slots", Group: groupData,
-			Doc:   "How many slots make a partition. It is fixed at the first start. Use 4 for 100 nodes or more.",
+			Doc:   "Slots in a partition, fixed at the first start. Use 4 for 100 nodes or more.",
 			codec: powerOfTwo(1, 1024, func(c *Config) *int { return &c.PartitionSlots }),
 		}, {
 			Name: "databases.one-slot", Group: groupData,
-			Doc:   "Databases that keep all their keys in [one slot](transactions.md#one-slot-databases) each.",
+			Doc:   "Databases that have only [one slot](transactions.md#one-slot-databases) each.",
 			codec: databaseList(func(c *Config) *string { return &c.OneSlot }),
 		}, {
 			Name: "import.mode", Group: groupData, Runtime: true, Ring: true,
-			Doc:   "Set by `rondo import`, so that an import without `--merge` cannot delete the keys of [merged servers](migrate.md#merge-several-servers).",
+			Doc:   "Set by `rondo import`, to protect the keys of [merged servers](migrate.md#merge-several-servers).",
 			codec: enum(func(c *Config) *ImportMode { return &c.ImportMode }, ImportNone, ImportExclusive, ImportMerge),
 		},
 	}
@@ -121,7 +121,7 @@ func memorySettings() []Setting {
 	return []Setting{
 		{
 			Name: "memory.limit", Group: groupMemory, Unit: "bytes",
-			Doc:   "Soft limit on the [memory](capacity.md#memory) of the process. `auto`: 80% of the memory of the machine or container, unless GOMEMLIMIT is set.",
+			Doc:   "Soft limit on the process's [memory](capacity.md#memory). `auto`: 80% of the machine's or container's memory, unless GOMEMLIMIT is set.",
 			codec: autoSize(64*mb, 64*tb, func(c *Config) *int64 { return &c.MemoryLimit }).orWord(Off, 0, func(c *Config) *int64 { return &c.MemoryLimit }),
 		}, {
 			Name: "cache.rows", Group: groupMemory, Unit: "bytes",
@@ -134,7 +134,7 @@ func memorySettings() []Setting {
 			codec: autoSize(1*mb, 64*tb, func(c *Config) *int64 { return &c.CacheBlocks }),
 		}, {
 			Name: "cores", Group: groupMemory,
-			Doc:   "Number of cores for which the node [sizes its buffers and workers](capacity.md#machine-sizes). It does not limit the CPU time. `auto`: the cores that the process may use.",
+			Doc:   "Number of cores for which the node [sizes itself](capacity.md#machine-sizes). It does not limit the CPU time. `auto`: the cores that the process may use.",
 			codec: autoInteger(1024, func(c *Config) *int { return &c.Cores }),
 		},
 	}
@@ -147,20 +147,20 @@ func boundSettings() []Setting {
 	return []Setting{
 		{
 			Name: "as-cache", Group: groupMemory, Unit: "bytes",
-			Doc:   "Run as a [cache](cache.md#start-a-cache) that evicts keys above this size of data.",
+			Doc:   "Run as a [cache](cache.md#start-a-cache) of this size.",
 			codec: size(1*mb, 64*tb, func(c *Config) *int64 { return &c.AsCache }).orWord(Off, 0, func(c *Config) *int64 { return &c.AsCache }),
 		}, {
 			Name: "maxmemory", Group: groupMemory, Redis: "maxmemory", Unit: "bytes", Runtime: true, Ring: true,
-			Doc:   "Size limit of each node's data, in order to [use it as a cache](cache.md). 0: no limit.",
+			Doc:   "Size limit of each node's data, for a [cache](cache.md). 0: no limit.",
 			codec: size(0, 64*tb, func(c *Config) *int64 { return &c.MaxMemory }),
 		}, {
 			Name: "maxmemory-policy", Group: groupMemory, Redis: "maxmemory-policy", Runtime: true, Ring: true,
-			Doc: "Which keys are [evicted](cache.md#eviction-policies) above `maxmemory`, as in Redis. `noeviction` refuses writes that add data.",
+			Doc: "Which keys are [evicted](cache.md#eviction-policies) above `maxmemory`.",
 			codec: enum(func(c *Config) *EvictionPolicy { return &c.MaxMemoryPolicy }, "noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random",
 				"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"),
 		}, {
 			Name: "maxmemory-samples", Group: groupMemory, Redis: "maxmemory-samples", Runtime: true, Ring: true,
-			Doc:   "How many keys are sampled for each evicted key. More samples are more accurate, and cost more CPU.",
+			Doc:   "Keys sampled for each eviction. More samples are more accurate, and cost more CPU.",
 			codec: integer(1, 100, func(c *Config) *int { return &c.MaxMemorySamples }),
 		},
 	}
@@ -174,11 +174,11 @@ func clientSettings() []Setting {
 	return []Setting{
 		{
 			Name: "requirepass", Group: groupClients, Redis: "requirepass", Runtime: true, Ring: true, Secret: true,
-			Doc:   "Password of the default user. Prefer the file or the variable: other users of the machine can see flags.",
+			Doc:   "Password of the default user. Avoid the flag, which other users of the machine can see.",
 			codec: password(512, func(c *Config) *string { return &c.RequirePass }),
 		}, {
 			Name: "users", Group: groupClients, Ring: true, Secret: true,
-			Doc:   "Users with their passwords, ACL rules and consistency levels.",
+			Doc:   "Passwords, ACL rules and consistency levels of users.",
 			codec: users(func(c *Config) *string { return &c.Users }),
 		}, {
 			Name: "acl-pubsub-default", Group: groupClients, Redis: "acl-pubsub-default", Runtime: true, Ring: true,
@@ -190,7 +190,7 @@ func clientSettings() []Setting {
 			codec: integer(0, 1_000_000, func(c *Config) *int { return &c.ACLLogMaxLen }),
 		}, {
 			Name: "recover-access", Group: groupClients,
-			Doc:   "Let in an operator who has [locked everyone out](security.md#when-everyone-is-locked-out). For one start only.",
+			Doc:   "Regain access when [everyone is locked out](security.md#when-everyone-is-locked-out). For one start only.",
 			codec: boolean(func(c *Config) *bool { return &c.RecoverAccess }),
 		}, {
 			Name: "tls.cert", Group: groupClients, Redis: "tls-cert-file", Runtime: true,
@@ -202,11 +202,11 @@ func clientSettings() []Setting {
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSKey }),
 		}, {
 			Name: "tls.intermediates", Group: groupClients,
-			Doc:   "Authorities that complete the chain if `tls.cert` has only one certificate, in PEM. Without this setting, `tls.client-ca` completes the chain.",
+			Doc:   "Authorities that complete the chain if `tls.cert` has only one certificate, in PEM. Default: `tls.client-ca`.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSIntermediates }),
 		}, {
 			Name: "tls.client-ca", Group: groupClients, Redis: "tls-ca-cert-file", Runtime: true,
-			Doc:   "Authorities that sign the certificates of clients, in PEM. TLS clients must then present a certificate.",
+			Doc:   "Authorities that sign the certificates of clients, in PEM. TLS clients then need a certificate.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.TLSClientCA }),
 		}, {
 			Name: "tls.required", Group: groupClients,
@@ -238,7 +238,7 @@ func clientSettings() []Setting {
 			codec: duration("whole seconds such as 300 or 5m; 0 is off", span{0, 24 * time.Hour, time.Second}, func(c *Config) *time.Duration { return &c.TCPKeepAlive }),
 		}, {
 			Name: "proto-max-bulk-len", Group: groupClients, Redis: "proto-max-bulk-len", Unit: "bytes", Runtime: true,
-			Doc:   "Longest single argument, and so the longest value.",
+			Doc:   "Longest argument or value.",
 			codec: size(1*mb, 512*mb, func(c *Config) *int64 { return &c.MaxBulk }),
 		}, {
 			Name: "client-query-buffer-limit", Group: groupClients, Redis: "client-query-buffer-limit", Unit: "bytes", Runtime: true,
@@ -246,11 +246,11 @@ func clientSettings() []Setting {
 			codec: size(1*mb, 64*gb, func(c *Config) *int64 { return &c.QueryBufferLimit }),
 		}, {
 			Name: "client-output-buffer-limit", Group: groupClients, Redis: "client-output-buffer-limit", Unit: "bytes", Runtime: true,
-			Doc:   "Limit on a client's unread replies (`normal`) and messages (`pubsub`). A client above the limit is closed.",
+			Doc:   "Close a client whose unread replies (`normal`) or messages (`pubsub`) exceed this limit.",
 			codec: outputLimit(1*mb, 64*gb, func(c *Config) *OutputLimits { return &c.OutputBuffer }),
 		}, {
 			Name: "maxmemory-clients", Group: groupClients, Redis: "maxmemory-clients", Unit: "bytes", Runtime: true,
-			Doc:   "Limit on the [memory of all clients together](capacity.md#memory-of-clients). `auto`: an eighth of `memory.limit`. 0: no limit.",
+			Doc:   "Limit on the [memory of all clients](capacity.md#memory-of-clients). `auto`: an eighth of `memory.limit`. 0: no limit.",
 			codec: clientMemory(),
 		}, {
 			Name: "write-timeout", Group: groupClients, Runtime: true,
@@ -258,7 +258,7 @@ func clientSettings() []Setting {
 			codec: duration("a duration from 100ms to 24h, such as 60s", span{lo: 100 * time.Millisecond, hi: 24 * time.Hour}, func(c *Config) *time.Duration { return &c.WriteTimeout }),
 		}, {
 			Name: "command-timeout", Group: groupClients, Runtime: true,
-			Doc:   "Close a client that has begun a command and sends less than 1 KB a second of it for this long.",
+			Doc:   "Close a client that sends an unfinished command at under 1 KB a second for this long.",
 			codec: duration("a duration from 100ms to 24h, such as 60s", span{lo: 100 * time.Millisecond, hi: 24 * time.Hour}, func(c *Config) *time.Duration { return &c.CommandTimeout }),
 		},
 	}
@@ -272,19 +272,19 @@ func timeSettings() []Setting {
 			codec: duration("a duration from 1ms to 10m, such as 800ms", span{lo: time.Millisecond, hi: 10 * time.Minute}, func(c *Config) *time.Duration { return &c.OperationTimeout }),
 		}, {
 			Name: "close-on-timeout", Group: groupTime, Runtime: true, Ring: true,
-			Doc:   "Close a client's connection in place of a `TIMEOUT` reply, as a dying Redis does.",
+			Doc:   "Close the connection instead of replying `TIMEOUT`, as a dying Redis does.",
 			codec: boolean(func(c *Config) *bool { return &c.CloseOnTimeout }),
 		}, {
 			Name: "hints.window", Group: groupTime,
-			Doc:   "How long hints are collected for a node that is down. After that, only hints that a write relies on (ANY, SLOPPY) are added.",
+			Doc:   "How long hints are collected for a node that is down. Later, only ANY and SLOPPY writes that need a hint add one.",
 			codec: duration("a duration from 1s to 720h, such as 3h", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.HintsWindow }),
 		}, {
 			Name: "repair.interval", Group: groupTime, Runtime: true, Ring: true,
-			Doc:   "How often the replicas of each partition are compared and repaired, and their deleted and expired keys are purged. `off`: never, so a cluster purges nothing.",
+			Doc:   "How often replicas are repaired, and deleted and expired keys are purged. With `off`, a cluster purges nothing.",
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.RepairInterval }).orOff(func(c *Config) *time.Duration { return &c.RepairInterval }),
 		}, {
 			Name: "cache.grace", Group: groupTime,
-			Doc:   "How soon the deleted and expired keys of [a cache](cache.md#cache-prefixes) are purged, even while a node is down.",
+			Doc:   "How soon deleted and expired keys of [a cache](cache.md#cache-prefixes) are purged, even while a node is down.",
 			codec: duration("a duration from 1s to 720h, such as 10m", span{lo: time.Second, hi: 30 * 24 * time.Hour}, func(c *Config) *time.Duration { return &c.CacheGrace }),
 		}, {
 			Name: "clock.max-drift", Group: groupTime,
@@ -292,7 +292,7 @@ func timeSettings() []Setting {
 			codec: duration("a duration from 10ms to 1h, such as 5s", span{lo: 10 * time.Millisecond, hi: time.Hour}, func(c *Config) *time.Duration { return &c.ClockMaxDrift }),
 		}, {
 			Name: "shutdown-timeout", Group: groupTime, Redis: "shutdown-timeout", Unit: "seconds",
-			Doc:   "How long a stop waits for commands in flight before it closes their connections.",
+			Doc:   "How long a stop waits for running commands.",
 			codec: duration("whole seconds such as 10 or 1m", span{0, time.Hour, time.Second}, func(c *Config) *time.Duration { return &c.ShutdownTimeout }),
 		},
 	}
@@ -310,15 +310,15 @@ func observingSettings() []Setting {
 			codec: enum(func(c *Config) *LogFormat { return &c.LogFormat }, LogText, LogJSON),
 		}, {
 			Name: "log.file", Group: groupObserving, Redis: "logfile",
-			Doc:   "File that log lines are appended to. SIGHUP reopens it, for logrotate. Not set: standard error.",
+			Doc:   "File to append the log to. SIGHUP reopens it. Default: standard error.",
 			codec: filePath("the path of a file", true, func(c *Config) *string { return &c.LogFile }),
 		}, {
 			Name: "notify-keyspace-events", Group: groupObserving, Redis: "notify-keyspace-events", Runtime: true, Ring: true,
-			Doc:   "Which [changes of keys](pubsub.md#keyspace-events) are published, as in Redis.",
+			Doc:   "Which [changes of keys](pubsub.md#keyspace-events) are published.",
 			codec: eventClasses(func(c *Config) *string { return &c.KeyEvents }),
 		}, {
 			Name: "slowlog-log-slower-than", Group: groupObserving, Redis: "slowlog-log-slower-than", Unit: "microseconds", Runtime: true,
-			Doc:   "Commands that take longer than this are kept in SLOWLOG. 0: all, -1: none.",
+			Doc:   "SLOWLOG keeps commands slower than this. 0: all, -1: none.",
 			codec: duration("whole microseconds such as 10000 or 10ms; -1 is off", span{-time.Microsecond, time.Hour, time.Microsecond}, func(c *Config) *time.Duration { return &c.SlowlogSlowerThan }),
 		}, {
 			Name: "slowlog-max-len", Group: groupObserving, Redis: "slowlog-max-len", Runtime: true,
@@ -326,20 +326,19 @@ func observingSettings() []Setting {
 			codec: integer(0, 1_000_000, func(c *Config) *int { return &c.SlowlogMaxLen }),
 		}, {
 			Name: "latency-monitor-threshold", Group: groupObserving, Redis: "latency-monitor-threshold", Unit: "milliseconds", Runtime: true,
-			Doc:   "Events that take at least this long are kept for LATENCY. 0: none.",
+			Doc:   "LATENCY keeps events at least this long. 0: none.",
 			codec: duration("whole milliseconds such as 100 or 1s; 0 is off", span{0, time.Hour, time.Millisecond}, func(c *Config) *time.Duration { return &c.LatencyMonitorThreshold }),
 		}, {
 			Name: "latency-tracking", Group: groupObserving, Redis: "latency-tracking", Runtime: true,
-			Doc: "Record the latency of each command. With no, INFO latencystats is empty, and LATENCY HISTOGRAM, " +
-				"the metrics and the console get no new latencies of commands.",
+			Doc:   "Record the latency of each command for INFO latencystats, LATENCY HISTOGRAM, the metrics and the console.",
 			codec: boolean(func(c *Config) *bool { return &c.LatencyTracking }),
 		}, {
 			Name: "latency-tracking-info-percentiles", Group: groupObserving, Redis: "latency-tracking-info-percentiles", Runtime: true,
-			Doc:   "The percentiles that INFO latencystats shows for each command.",
+			Doc:   "The percentiles in INFO latencystats.",
 			codec: percentiles(func(c *Config) *Percentiles { return &c.LatencyPercentiles }),
 		}, {
 			Name: "advise.window", Group: groupObserving,
-			Doc:   "How long usage must be measured before the [capacity advice](capacity.md#the-window) removes a node. Adding a node for load takes two fifths of that time.",
+			Doc:   "How long a node measures its load for the [capacity advice](capacity.md#the-window).",
 			codec: duration("a duration from 20s to 1h, such as 5m", span{lo: 20 * time.Second, hi: time.Hour}, func(c *Config) *time.Duration { return &c.AdviseWindow }),
 		},
 	}

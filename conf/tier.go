@@ -19,11 +19,11 @@ func tierSettings() []Setting {
 			}),
 		}, {
 			Name: "tier.local-bytes", Group: groupTier, Unit: "bytes", Runtime: true,
-			Doc:   "Size of the tables in `dir` above which cold tables move to `tier.location`.",
+			Doc:   "Local size above which cold tables move to the tier.",
 			codec: size(1*mb, 64*tb, localBytes).orWord(Off, 0, localBytes),
 		}, {
 			Name: "tier.take-over", Group: groupTier,
-			Doc:   "Use the node's objects in `tier.location` after the data directory was [moved](tier.md#copy-or-move-a-data-directory). The original directory must never run again. For one start only.",
+			Doc:   "Use the node's objects in the tier after its data directory was [moved](tier.md#copy-or-move-a-data-directory). Never start the original directory again. For one start only.",
 			codec: boolean(func(c *Config) *bool { return &c.TierTakeOver }),
 		},
 	}
@@ -33,7 +33,7 @@ func tierS3Settings() []Setting {
 	return []Setting{
 		{
 			Name: "tier.endpoint", Group: groupTier, Secret: true, Private: true,
-			Doc:   "URL of the tier's [S3 server](tier.md#use-another-server-or-key). Not set: the tier uses the server and the S3 settings of backups.",
+			Doc:   "URL of the tier's [S3 server](tier.md#use-another-server-or-key). Default: the server and the S3 settings of backups.",
 			codec: s3Endpoint(func(c *Config) *string { return &c.TierEndpoint }),
 		}, {
 			Name: "tier.region", Group: groupTier, Private: true,
