@@ -77,8 +77,14 @@ redis-cli() {
 // replay types the commands of a console block into a shell, and returns what the terminal then shows.
 func replay(t *testing.T, node *harness.Node, console string) string {
 	t.Helper()
+	return replayAt(t, node.Clients, console)
+}
+
+// replayAt is replay for any port of a node.
+func replayAt(t *testing.T, address, console string) string {
+	t.Helper()
 	cli := harness.Tool(t, "redis-cli")
-	host, port := harness.HostPort(t, node.Clients)
+	host, port := harness.HostPort(t, address)
 	terminal := filepath.Join(t.TempDir(), "terminal")
 	script := fmt.Sprintf(prelude, terminal, cli, host, port)
 	for line := range strings.Lines(console) {
