@@ -100,7 +100,8 @@ type Node struct {
 	members  *membership   // nil: the same, or there is no ring yet
 	// connected is members once it has links. The admin pages use it, which are served before the node is complete.
 	connected   atomic.Pointer[member.Membership]
-	scripts     *script.Engine // runs the scripts of all clients
+	upgrade     atomic.Pointer[member.Upgrade] // nil until the node gets its core
+	scripts     *script.Engine                 // runs the scripts of all clients
 	catalog     *catalog.Catalog
 	meter       *usage.Meter
 	conflicts   *conflict.Monitor
@@ -269,6 +270,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 		Advertise: n.advertise, Forward: n.forward, Replicas: cfg.Replicas, MemoryLimit: cfg.MemoryLimit,
 		Backups: n.backups, Restorer: n.restorer, BackupTo: cfg.BackupTo, EncryptsBackups: len(storage.PublicKeys) > 0,
 		Membership:  n.connected.Load,
+		Upgrade:     n.upgrade.Load,
 		Description: n.description,
 		Topology:    func() *topology.Topology { return n.members.Topology() },
 		Core:        func() *cluster.Node { return n.core },
@@ -393,16 +395,15 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	if cfg.TierLocation == "" { // a tier frees the disk by itself
 		o.CacheSpace = engine.NewCacheSpace(n.store)
 	}
-	if n.members == nil {
-		o.CommonLevel, err = member.StandaloneLevel(n.store, n.log, n.store.FinishUpgrade)
-		if err != nil {
-			return nil, err
-		}
+	upgrade, err := upgradeOf(cfg, n)
+	if err != nil {
+		return nil, err
 	}
+	n.upgrade.Store(upgrade)
+	o.CommonLevel = upgrade.CommonLevel
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive, o.HeldDown = n.state.Ring(), n.members, n.members.Alive, n.members.HeldDown
-		o.CommonLevel = n.members.CommonLevel
 		o.CopiedBytes, o.CutOff = peer.CopiedBytes, n.members.Gossip().CutOff
 		o.Batch, o.Sickness, o.Distance = server.Batch, n.members.Gossip(), n.members.Distance
 		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }

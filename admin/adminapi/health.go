@@ -78,6 +78,7 @@ func Judge(p *Ring) Health {
 	j.clocks(p.Members)
 	j.busyDisks(p.Members)
 	j.certificates(p.Members, false)
+	j.upgrade()
 	return j.Health
 }
 
@@ -118,6 +119,7 @@ func (j *judgement) withoutRing() {
 			j.busyDisks([]Member{*j.p.Local})
 			j.certificates([]Member{*j.p.Local}, false)
 		}
+		j.upgrade()
 	case StateWaiting:
 		j.find(NoQuorum, "This node waits to be admitted to a ring, and serves no keys yet. Ask a member for the health of the ring.", "")
 		j.obstacles("With rebalance: manual, admit the node at a member. If no member lists it, read its log. Then wait for it: " + runWait)
@@ -422,12 +424,11 @@ func (j *judgement) subject(members []Member, one, many string) string {
 }
 
 func (j *judgement) names(members []Member) string {
-	var names []string
+	var ids []string
 	for _, m := range members {
-		names = append(names, j.p.Label(m.ID))
+		ids = append(ids, m.ID)
 	}
-	slices.Sort(names)
-	return enumerate(names)
+	return j.p.labels(ids)
 }
 
 // enumerate joins words for a sentence, and only counts those that would make it long.

@@ -105,6 +105,8 @@ type Ring struct {
 	// CorrectionsLeft is how often the time can still be set back; nil while the node starts.
 	CorrectionsLeft *int `json:"clock_corrections_left,omitempty"`
 
+	Upgrade *Upgrade `json:"unfinished_upgrade,omitempty"` // nil: the queried node has finished its upgrade
+
 	Copies *maintain.Copies `json:"copies,omitempty"` // partitions by how their copies compare
 
 	Stages map[ring.Epoch]ring.Stage `json:"recent_stages,omitempty"` // as in member.RingView

@@ -42,6 +42,7 @@ type Options struct {
 
 	// These parts appear while the node starts. Handlers call the functions concurrently.
 	Membership func() *member.Membership // returns nil until the node has links
+	Upgrade    func() *member.Upgrade    // returns nil until the node has a core
 	Topology   func() *topology.Topology // called only after Membership has returned a member with a ring
 	Core       func() *cluster.Node      // called only if State is nil
 	Server     func() *server.Server     // returns nil until the node serves clients
@@ -81,6 +82,7 @@ func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /admin/nodes", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, api.nodeList()) })
 	mux.HandleFunc("GET /admin/ring", api.getRing)
 	mux.HandleFunc("POST /admin/order", api.requiring(toOperate, api.postChange))
+	mux.HandleFunc("POST "+adminapi.FinishUpgradePath, api.requiring(toOperate, api.postFinishUpgrade))
 	mux.HandleFunc("POST /admin/repair", api.requiring(toOperate, api.postRepair))
 	mux.HandleFunc("POST /admin/audit", api.requiring(toOperate, api.serveAudit))
 	mux.HandleFunc("GET /admin/audit", api.serveAudit)

@@ -22,6 +22,7 @@ import (
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/backup"
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/command"
@@ -70,7 +71,7 @@ func newRig(t testing.TB, requirePass string) *rig {
 	r := &rig{t: t, dir: dir, client: must(net.Dial("tcp", ln.Addr().String()))}
 	r.api = New(Options{
 		Log: slog.New(slog.DiscardHandler), Store: store, Core: func() *cluster.Node { return core }, Server: serving,
-		Gate: newGate(serving, false),
+		Gate: newGate(serving, false), Upgrade: func() *member.Upgrade { return nil },
 		Backups: backuprunner.New(backuprunner.Options{
 			Log: slog.New(slog.DiscardHandler), Store: store, Standalone: true, Serving: func() *cluster.Node { return core },
 			Backup: backup.Taking{Dir: dir}, BackupRate: func() int64 { return 0 },

@@ -157,6 +157,7 @@ func (api *API) ringStatus(ctx context.Context, partitions ...int) adminapi.Ring
 		addStats(p.Local, stats)
 	}
 	p.CountUnwritable(replicas)
+	p.Upgrade = api.unfinishedUpgrade()
 	p.Health = adminapi.Judge(&p)
 	return p
 }

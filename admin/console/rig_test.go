@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/admin/login"
 	"github.com/rondokv/rondo/admin/usage"
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
@@ -65,7 +66,7 @@ func newRig(t *testing.T, protected bool) *rig {
 	serving := func() *server.Server { return r.srv }
 	api := adminhttp.New(adminhttp.Options{
 		Log: slog.New(slog.DiscardHandler), Store: store, Meter: usage.New(store, dir, time.Minute), Core: func() *cluster.Node { return core }, Server: serving,
-		Backups: backuprunner.New(backuprunner.Options{Store: store}),
+		Backups: backuprunner.New(backuprunner.Options{Store: store}), Upgrade: func() *member.Upgrade { return nil },
 	})
 	gate := login.NewGate(login.Options{Server: serving, Advertised: "node1.example", NeedsCertificate: func() bool { return false }})
 	r.console = New(Options{API: api, Server: serving, Gate: gate})

@@ -21,7 +21,7 @@ import (
 	"github.com/rondokv/rondo/internal/stdx"
 )
 
-// Options are the hooks of a Membership into the rest of the node. All except BeforeFinish must be set.
+// Options are the hooks of a Membership into the rest of the node. All functions must be set.
 type Options struct {
 	// End is called with the reason when the node must stop: a *Stop if its store is intact. It must not block.
 	End func(error)
@@ -31,9 +31,8 @@ type Options struct {
 	ClientID func(object.NodeID) string
 	// Load returns how busy the node is, in thousandths; false if that has not changed. It is called every second.
 	Load func(now time.Time) (uint32, bool)
-	// BeforeFinish must durably make release 0.8 refuse the store. It is called before the node records that its upgrade is finished, and at
-	// each later start. After an error, the upgrade stays unfinished.
-	BeforeFinish func() error
+	// Upgrade says how the node finishes its upgrade.
+	Upgrade UpgradeOptions
 	// Auto lets the node make plans by itself while it is the conductor.
 	Auto bool
 	// AcceptDataLoss lets the node serve although its data directory is an old copy, or a cluster expects a member at its address.
@@ -57,7 +56,8 @@ type Membership struct {
 	log    *slog.Logger
 	o      Options
 
-	upgrade
+	// Upgrade is never nil.
+	Upgrade *Upgrade
 
 	keeper *keeper.Keeper
 	guard  *Guard
@@ -107,8 +107,8 @@ func New(c *State, o Options) (*Membership, error) {
 	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
-	m.seen = sources{&m.view, &m.links}
-	if err := m.loadLevel(c.store, c.Logger, o.BeforeFinish); err != nil {
+	m.Upgrade = &Upgrade{store: c.store, log: c.Logger, options: o.Upgrade, survey: m.surveyReleases, links: m.Links}
+	if err := m.Upgrade.loadLevel(); err != nil {
 		return nil, err
 	}
 	if err := m.age.load(c.store, o.AcceptDataLoss); err != nil {
@@ -185,11 +185,12 @@ func (m *Membership) link(peers []peer.Peer) {
 func (m *Membership) Connect(o peer.Options) error {
 	o.Handler, o.Guard, o.Progress, o.LaneOf = m, m.guard, m.progress, cluster.LaneOf
 	o.Keys, o.Generation, o.OnStale = m.keys, m.age.announced, m.guard.refuseStale
+	o.HoldsUpgrade = m.o.Upgrade.Hold
 	links, err := peer.New(o)
 	if err != nil {
 		return err
 	}
-	links.RequireLevel(m.level())
+	links.RequireLevel(m.Upgrade.CommonLevel())
 	m.links.Store(links)
 	m.gossip.SpareBusy(links.Busy)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -218,7 +219,7 @@ func (m *Membership) follow(ctx context.Context) {
 	failures := map[object.NodeID]uint64{}
 	search := search{since: time.Now()}
 	for {
-		m.checkLevel()
+		m.Upgrade.checkLevel()
 		select {
 		case <-ctx.Done():
 			return
@@ -251,7 +252,7 @@ func (m *Membership) follow(ctx context.Context) {
 // Settle waits until all members are alive and linked, or ctx ends, so that the first clients find a complete ring.
 func (m *Membership) Settle(ctx context.Context) {
 	poll(ctx, func() bool { return m.complete() || m.guard.Err() != nil })
-	m.checkLevel()
+	m.Upgrade.checkLevel()
 }
 
 // verifyFor bounds how long a starting node waits for its first link to a member that gossip shows alive.

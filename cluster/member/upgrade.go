@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,40 +19,38 @@ import (
 // levelState is the name in the store of the feature level that all members have reached.
 const levelState = "feature-level"
 
-// upgrade records the feature level that every member has, from level 8 on. A member cannot go back, since the other members refuse its
+// UpgradeOptions say how a node finishes its upgrade from release 0.8.
+type UpgradeOptions struct {
+	// BeforeFinish must durably make release 0.8 refuse the store. It is called before the node records that its upgrade is finished, and at
+	// each later start. After an error, the upgrade stays unfinished. It may be nil.
+	BeforeFinish func() error
+	// Hold keeps all members from finishing by themselves, until Finish is called on one of them.
+	Hold bool
+}
+
+// Upgrade records the feature level that every member has, from level 8 on. A member cannot go back, since the other members refuse its
 // links. The record is durable, so a node that restarts while a member is down keeps the features of that level.
 //
 // Only raise finishes an upgrade, on members and on standalone nodes.
-type upgrade struct {
-	store        Store
-	log          *slog.Logger
-	beforeFinish func() error // Options.BeforeFinish; may be nil
-	seen         sources
-	reached      atomic.Uint32
-	mu           sync.Mutex // one call of raise at a time
+type Upgrade struct {
+	store   Store
+	log     *slog.Logger
+	options UpgradeOptions
+	survey  func() (s survey, ok bool) // false: the node has no ring or no links yet
+	links   func() *peer.Links         // returns nil on a node that no other node can join
+	reached atomic.Uint32
+	mu      sync.Mutex // one call of raise at a time
 }
-
-// sources are the node's present ring and links. Each is nil at first.
-type sources struct {
-	view  *atomic.Pointer[RingView]
-	links *atomic.Pointer[peer.Links]
-}
-
-// level returns a level that every member has. It never falls, and nodes below it get no link.
-func (u *upgrade) level() wire.FeatureLevel { return wire.FeatureLevel(u.reached.Load()) }
 
 // record returns the node's id and the level. Only release 0.8 reads the id.
-func (u *upgrade) record(level wire.FeatureLevel) []byte {
+func (u *Upgrade) record(level wire.FeatureLevel) []byte {
 	id, _, _ := u.store.Identity()
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(level))
 }
 
 // loadLevel reads the record. A damaged record or a level below 8 counts as absent, and the next handshakes restore it.
-func (u *upgrade) loadLevel(store Store, log *slog.Logger, beforeFinish func() error) error {
-	u.store = store
-	u.log = log
-	u.beforeFinish = beforeFinish
-	level, err := FeatureLevelOf(store)
+func (u *Upgrade) loadLevel() error {
+	level, err := FeatureLevelOf(u.store)
 	if err != nil {
 		return err
 	}
@@ -60,24 +59,26 @@ func (u *upgrade) loadLevel(store Store, log *slog.Logger, beforeFinish func() e
 }
 
 // prepare makes release 0.8 refuse the store, if the level finishes the upgrade.
-func (u *upgrade) prepare(level wire.FeatureLevel) error {
-	if level < wire.OwnFeatureLevel || u.beforeFinish == nil {
+func (u *Upgrade) prepare(level wire.FeatureLevel) error {
+	if level < wire.OwnFeatureLevel || u.options.BeforeFinish == nil {
 		return nil
 	}
-	return u.beforeFinish()
+	return u.options.BeforeFinish()
 }
 
-// StandaloneLevel returns the level of a node that has no Membership, because no other node can join it. The node is its only member, so
-// the call finishes its upgrade. beforeFinish is as in Options.
-func StandaloneLevel(store Store, log *slog.Logger, beforeFinish func() error) (wire.CommonLevel, error) {
-	u := new(upgrade)
-	if err := u.loadLevel(store, log, beforeFinish); err != nil {
+// StandaloneUpgrade returns the upgrade of a node that has no Membership, because no other node can join it. The node is its only member, so
+// the call finishes the upgrade unless it is held.
+func StandaloneUpgrade(store Store, log *slog.Logger, o UpgradeOptions) (*Upgrade, error) {
+	self, _, _ := store.Identity()
+	u := &Upgrade{store: store, log: log, options: o, links: func() *peer.Links { return nil }}
+	u.survey = func() (survey, bool) { return survey{u.ownStanding(self)}, true }
+	if err := u.loadLevel(); err != nil {
 		return nil, err
 	}
-	if _, err := u.raise(wire.OwnFeatureLevel, nil); err != nil {
+	if err := u.advance(); err != nil {
 		return nil, fmt.Errorf("record the end of the upgrade: %w", err)
 	}
-	return u.level, nil
+	return u, nil
 }
 
 // FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
@@ -98,60 +99,111 @@ func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
 	return min(level, wire.OwnFeatureLevel), nil
 }
 
-// raise stores a higher level, and makes the links refuse older peers before any new message is sent. It reports whether this call did so.
-// links is nil on a node that no other node can join.
-func (u *upgrade) raise(level wire.FeatureLevel, links *peer.Links) (raised bool, err error) {
+// raise stores a higher level, and makes the links refuse older peers before any new message is sent.
+func (u *Upgrade) raise(level wire.FeatureLevel, s survey) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if level < wire.FeatureLevel8 || level <= u.level() {
-		return false, nil
+	if level < wire.FeatureLevel8 || level <= u.CommonLevel() {
+		return nil
 	}
 	if err := u.prepare(level); err != nil {
-		return false, err
+		return err
 	}
 	if err := u.store.SaveState(levelState, u.record(level)); err != nil {
-		return false, err
+		return err
 	}
 	if err := u.store.Sync(); err != nil {
-		return false, err
+		return err
 	}
-	if links != nil {
+	if links := u.links(); links != nil {
 		links.RequireLevel(level)
 	}
 	u.reached.Store(uint32(level))
-	return true, nil
+	if level == wire.OwnFeatureLevel && len(s) > 1 {
+		u.log.Info("all members run this release; older nodes can no longer join", "feature_level", int(level))
+	}
+	return nil
 }
 
-// CommonLevel returns a level that every member has.
-func (u *upgrade) CommonLevel() wire.FeatureLevel { return u.level() }
+// CommonLevel returns a level that every member has. It never falls, and nodes below it get no link.
+func (u *Upgrade) CommonLevel() wire.FeatureLevel { return wire.FeatureLevel(u.reached.Load()) }
 
-// checkLevel raises the level to the lowest that the handshakes have shown, among the members and the nodes that wait for admission.
-func (u *upgrade) checkLevel() {
-	view, links := u.seen.view.Load(), u.seen.links.Load()
-	if u.level() == wire.OwnFeatureLevel || view == nil || links == nil {
-		return
+// advance raises the level as far as the node may without an operator.
+func (u *Upgrade) advance() error {
+	if u.CommonLevel() == wire.OwnFeatureLevel {
+		return nil
 	}
-	self, _, _ := u.store.Identity()
-	lowest, vouched := wire.OwnFeatureLevel, wire.FeatureLevel(0)
-	for i := range view.Document.Members {
-		if id := object.NodeID(view.Document.Members[i].ID); id != self {
-			level, _ := links.FeatureLevel(id)
-			lowest, vouched = min(lowest, level), max(vouched, links.RequiredBy(id))
-		}
+	s, ok := u.survey()
+	if !ok {
+		return nil
 	}
-	lowest = max(lowest, vouched) // a node that joins while a member is down has no handshake with that member
-	for _, p := range links.Stats() {
-		if level, known := links.FeatureLevel(p.ID); known {
-			lowest = min(lowest, level)
-		}
-	}
-	raised, err := u.raise(lowest, links)
-	if err != nil { // the store reports its own failures, and the next check tries again
+	return u.raise(s.level(), s)
+}
+
+// checkLevel is advance for callers that try again.
+func (u *Upgrade) checkLevel() {
+	if err := u.advance(); err != nil { // the store reports its own failures
 		u.log.Debug("cannot record the end of the upgrade", "error", err)
 	}
-	if raised && lowest == wire.OwnFeatureLevel && len(view.Document.Members) > 1 {
-		u.log.Info("all members run this release; older nodes can no longer join", "feature_level", int(lowest))
+}
+
+// Unfinished returns what an unfinished upgrade waits for; nil if the upgrade is finished, or the node has no ring yet.
+func (u *Upgrade) Unfinished() *UnfinishedUpgrade {
+	s, ok := u.survey()
+	if !ok || u.CommonLevel() == wire.OwnFeatureLevel {
+		return nil
 	}
+	return s.unfinished()
+}
+
+// Finish finishes the upgrade although members hold it. It returns an *UnfinishedUpgrade unless all nodes are up with this release,
+// because a member that is down may have gone back. Otherwise it waits until the members that are up have followed, or ctx ends.
+func (u *Upgrade) Finish(ctx context.Context) error {
+	s, ok := u.survey()
+	if !ok {
+		return errors.New("this node has no ring yet")
+	}
+	if waits := u.Unfinished(); waits != nil && len(waits.Old)+len(waits.Down) > 0 {
+		return waits
+	}
+	if err := u.raise(wire.OwnFeatureLevel, s); err != nil {
+		return fmt.Errorf("record the end of the upgrade: %w", err)
+	}
+	poll(ctx, func() bool {
+		s, _ = u.survey()
+		return !slices.ContainsFunc(s, func(n standing) bool { return n.member && n.up && n.required < wire.OwnFeatureLevel })
+	})
+	return nil
+}
+
+func (u *Upgrade) ownStanding(self object.NodeID) standing {
+	return standing{id: self, member: true, up: true, greeted: true, level: wire.OwnFeatureLevel, required: u.CommonLevel(), holds: u.options.Hold}
+}
+
+// surveyReleases returns the standing of all members, and of the other nodes that this node has met, such as those that wait for admission.
+func (m *Membership) surveyReleases() (survey, bool) {
+	view, links := m.View(), m.Links()
+	if view == nil || links == nil {
+		return nil, false
+	}
+	s := survey{m.Upgrade.ownStanding(m.self)}
+	add := func(id object.NodeID, member bool) {
+		n := standing{id: id, member: member, up: m.Linked(id), required: links.RequiredBy(id)}
+		n.level, n.greeted = links.FeatureLevel(id)
+		n.holds = links.Holds(id) // after the level, so that it is not older
+		if id != m.self && (member || n.greeted) {
+			s = append(s, n)
+		}
+	}
+	for i := range view.Document.Members {
+		add(object.NodeID(view.Document.Members[i].ID), true)
+	}
+	for _, p := range links.Stats() {
+		if view.Member(p.ID) == nil {
+			add(p.ID, false)
+		}
+	}
+	return s, true
 }
 
 // finishFor limits how long a starting node waits for members of release 0.8 to finish their upgrade. They may only have lacked its hello.

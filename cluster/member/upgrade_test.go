@@ -1,7 +1,9 @@
 package member
 
 import (
+	"context"
 	"errors"
+	"log/slog"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/member/peer"
@@ -51,15 +53,15 @@ func (s *levelStore) Sync() error { return nil }
 
 func TestRecordedLevelAfterARestore(t *testing.T) {
 	for recorded, want := range map[wire.FeatureLevel]wire.FeatureLevel{3: 0, 4: 0, 7: 0, 8: 8, 9: 9, 99: wire.OwnFeatureLevel} {
-		restored := &levelStore{id: 2, saved: (&upgrade{store: &levelStore{id: 1}}).record(recorded)}
-		var u upgrade
+		restored := &levelStore{id: 2, saved: (&Upgrade{store: &levelStore{id: 1}}).record(recorded)}
 		var finished bool
-		err := u.loadLevel(restored, nil, func() error {
+		u := Upgrade{store: restored, options: UpgradeOptions{BeforeFinish: func() error {
 			finished = true
 			return nil
-		})
-		if err != nil || u.level() != want || finished != (want == wire.OwnFeatureLevel) {
-			t.Errorf("level %d is loaded as %d, and the store is finished: %t, %v", recorded, u.level(), finished, err)
+		}}}
+		err := u.loadLevel()
+		if err != nil || u.CommonLevel() != want || finished != (want == wire.OwnFeatureLevel) {
+			t.Errorf("level %d is loaded as %d, and the store is finished: %t, %v", recorded, u.CommonLevel(), finished, err)
 		}
 	}
 }
@@ -68,11 +70,69 @@ func TestRecordedLevelAfterARestore(t *testing.T) {
 func TestStoreIsFinishedBeforeTheRecord(t *testing.T) {
 	store := &levelStore{id: 1}
 	errDisk := errors.New("the disk has failed")
-	if _, err := StandaloneLevel(store, nil, func() error { return errDisk }); !errors.Is(err, errDisk) || store.saved != nil {
+	if _, err := StandaloneUpgrade(store, nil, UpgradeOptions{BeforeFinish: func() error { return errDisk }}); !errors.Is(err, errDisk) || store.saved != nil {
 		t.Fatalf("the record is %x after %v", store.saved, err)
 	}
-	level, err := StandaloneLevel(store, nil, func() error { return nil })
-	if err != nil || !level.UpgradeFinished() || store.saved == nil {
+	u, err := StandaloneUpgrade(store, nil, UpgradeOptions{})
+	if err != nil || u.Unfinished() != nil || store.saved == nil {
 		t.Fatalf("the record is %x after %v", store.saved, err)
+	}
+}
+
+func TestStandaloneNodeHoldsUntilFinish(t *testing.T) {
+	store := &levelStore{id: 1}
+	var refusesOld bool
+	o := UpgradeOptions{Hold: true, BeforeFinish: func() error {
+		refusesOld = true
+		return nil
+	}}
+	for _, finished := range []bool{false, true} { // the second start is held too
+		u, err := StandaloneUpgrade(store, nil, o)
+		if err != nil || refusesOld != finished || (u.Unfinished() == nil) != finished {
+			t.Fatalf("the start has level %d, and waits for %+v: %v", u.CommonLevel(), u.Unfinished(), err)
+		}
+		if err := u.Finish(t.Context()); err != nil || !refusesOld || u.CommonLevel() != wire.OwnFeatureLevel {
+			t.Fatalf("the finish has level %d: %v", u.CommonLevel(), err)
+		}
+	}
+}
+
+func TestWhatAnUpgradeWaitsFor(t *testing.T) {
+	ready := standing{member: true, up: true, greeted: true, level: 9, required: 8}
+	with := func(change func(*standing)) standing {
+		n := ready
+		change(&n)
+		return n
+	}
+	holding, finished := with(func(n *standing) { n.holds = true }), with(func(n *standing) { n.required = 9 })
+	old, stopped, unseen := with(func(n *standing) { n.level = 8 }), with(func(n *standing) { n.up = false }), standing{member: true}
+	for name, c := range map[string]struct {
+		survey
+		level     wire.FeatureLevel
+		mayFinish bool
+	}{
+		"all upgraded":             {survey{ready, ready}, 9, true},
+		"this node holds":          {survey{holding, ready}, 8, true},
+		"another member holds":     {survey{ready, holding}, 8, true},
+		"a member has finished":    {survey{holding, finished, holding}, 9, true},
+		"an old member":            {survey{holding, old}, 8, false},
+		"a stopped member":         {survey{holding, stopped}, 8, false},
+		"an unseen member":         {survey{ready, unseen}, 8, false},
+		"unseen beside a finished": {survey{holding, unseen, finished}, 9, false},
+		"an old node waits":        {survey{ready, standing{greeted: true, level: 8}}, 8, false},
+		"a waiting node holds":     {survey{ready, standing{greeted: true, level: 9, holds: true}}, 9, true},
+	} {
+		if got := c.survey.level(); got != c.level {
+			t.Errorf("%s: level %d, want %d", name, got, c.level)
+		}
+		u := Upgrade{
+			store: &levelStore{}, log: slog.New(slog.DiscardHandler), links: func() *peer.Links { return nil },
+			survey: func() (survey, bool) { return c.survey, true },
+		}
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := u.Finish(ended); (err == nil) != c.mayFinish || (u.Unfinished() == nil) != c.mayFinish {
+			t.Errorf("%s: Finish returns %v, and leaves %+v", name, err, u.Unfinished())
+		}
 	}
 }

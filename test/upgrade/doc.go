@@ -7,7 +7,8 @@
 // through all nodes. No acknowledged write may be lost. The change feed must have the writes of both releases.
 // A command may fail only during a restart, and only with a broken connection, TIMEOUT, UNAVAILABLE or LOADING.
 // TestPlacementAfterUpgrade upgrades nine nodes under the same load, and then limits their peers.
-// TestGoBack returns nodes to 0.8 under the same load, before the upgrade is finished.
+// TestGoBack returns nodes to 0.8 under the same load, before the upgrade is finished. TestHeldUpgrade returns all nodes, and restores a
+// backup of each phase.
 // The other tests run 0.8 too, and check which nodes are refused, and that settings and backups work during the upgrade.
 //
 // With -short, only a short TestRollingUpgrade and the tests of release 0.3's data run.

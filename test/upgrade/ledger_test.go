@@ -48,6 +48,23 @@ func (r *records) verifyAll(ctx context.Context, c *redis.Client) (err error) {
 	return err
 }
 
+// between returns new records that hold at any time between two versions of the same records.
+func between(before, after records) (r records) {
+	for i, l := range after.Ledgers {
+		items := make([]state, len(l.Items))
+		for n, s := range before.Ledgers[i].Items {
+			if s == l.Items[n] {
+				items[n] = s
+			}
+		}
+		r.Ledgers = append(r.Ledgers, &ledger{kind: l.kind, Key: l.Key, Items: items})
+	}
+	for i, a := range after.Accounts {
+		r.Accounts = append(r.Accounts, &account{Name: a.Name, Tried: a.Tried, Acknowledged: before.Accounts[i].Acknowledged})
+	}
+	return r
+}
+
 // fill adds count items to each ledger.
 func (r *records) fill(ctx context.Context, c *redis.Client, count int) (err error) {
 	for _, l := range r.Ledgers {

@@ -75,6 +75,7 @@ type load struct {
 	clients []*redis.Client // by node
 	fixed   []*redis.Client // by node, for database 1
 	records
+	pause sync.RWMutex    // each step holds it for reading
 	steps []*atomic.Int64 // by worker
 	stop  func()          // returns when all workers have ended
 
@@ -144,7 +145,9 @@ func (l *load) work(ctx context.Context, steps []func() error, done *atomic.Int6
 	defer pace.Stop()
 	for ; ctx.Err() == nil; <-pace.C {
 		before := l.restarts.Load()
+		l.pause.RLock()
 		err := steps[int(done.Load())%len(steps)]()
+		l.pause.RUnlock()
 		restarting := before%2 == 1 || l.restarts.Load() != before
 		switch {
 		case err == nil:
@@ -156,6 +159,13 @@ func (l *load) work(ctx context.Context, steps []func() error, done *atomic.Int6
 		}
 		done.Add(1)
 	}
+}
+
+// snapshot returns a copy of the records.
+func (l *load) snapshot() records {
+	l.pause.Lock()
+	defer l.pause.Unlock()
+	return between(l.records, l.records)
 }
 
 func causedByRestart(err error) bool {

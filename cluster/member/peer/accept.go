@@ -108,7 +108,7 @@ func (l *Links) welcome(raw net.Conn) (*link, *half) {
 	}
 	w := welcome{
 		version: min(said.highest, wire.Version), node: l.self, inc: l.inc,
-		status: l.guard.Status(said.from), levels: levels{said.level, l.required()}, claim: l.claim(),
+		status: l.guard.Status(said.from), levels: l.levelsWith(said.level), claim: l.claim(),
 	}
 	if _, err := conn.Write(appendWelcome(nil, &w)); err != nil {
 		l.refuse(raw, nil, RefusedGarbage, uint64(said.from), err)

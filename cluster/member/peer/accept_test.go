@@ -23,7 +23,7 @@ var rewrite = flag.Bool("rewrite", false, "write the golden file anew")
 
 var sampleHello = hello{
 	lowest: 1, highest: 1, cluster: ClusterID{0xc0, 15: 0xcf}, from: 0xa1a2a3a4a5a6a7a8, to: 0xb1b2b3b4b5b6b7b8, inc: 0x0102030405060708,
-	levels: levels{wire.FeatureLevel8, wire.FeatureLevel8}, claim: claim{proof: 0x3132333435363738, generation: 9},
+	levels: levels{level: wire.FeatureLevel8, required: wire.FeatureLevel8}, claim: claim{proof: 0x3132333435363738, generation: 9},
 }
 
 // TestGolden: these bytes are permanent.

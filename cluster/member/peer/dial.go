@@ -131,7 +131,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	}
 	h := hello{
 		lowest: lowestVersion, highest: wire.Version, cluster: k.cluster(), from: l.self, to: k.id, inc: l.inc,
-		status: l.guard.Status(k.id), levels: levels{wire.OwnFeatureLevel, l.required()}, claim: l.claim(),
+		status: l.guard.Status(k.id), levels: l.levelsWith(wire.OwnFeatureLevel), claim: l.claim(),
 	}
 	h.passwords = l.passwords
 	if _, err := conn.Write(appendHello(nil, &h)); err != nil {
@@ -142,7 +142,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		return nil, err
 	}
 	w, err := decodeWelcome(kind, body)
-	out := &half{conn: conn, raw: raw, inc: w.inc, levels: w.levels, claim: w.claim, toldGeneration: h.generation}
+	out := &half{conn: conn, raw: raw, inc: w.inc, levels: w.levels, claim: w.claim, toldGeneration: h.generation, toldRequired: h.required}
 	switch release := l.checkRelease(w.levels); {
 	case err != nil:
 		l.guard.Admit(k.id, w.status) // a refusal may say that this node is rolled back

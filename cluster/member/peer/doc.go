@@ -81,6 +81,7 @@
 //	0x44 refusal  reason u8 | status ?          the status comes with RefusedRollback
 //	0x46 status   status                        before each ping
 //	0x47 age      generation u64                before a ping, if it has changed
+//	0x48 required level u64                     once the sender requires a higher level than in its hello; from level 9 on
 //	0x42 ping     number u64
 //	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
@@ -90,6 +91,7 @@
 //	  required    u16, after the members: the level below which the sender refuses peers; 0 if it is absent
 //	  claim       proof u64 | generation u64, after required. Both are 0 if they are absent
 //	  passwords   length u8 | a proof for each password, after the claim of a node that waits for admission
+//	  holds       u8, after the passwords: 1 if the sender holds the upgrade; 0 if it is absent
 //	  proof       the first bytes of HMAC-SHA-256(key, "rondo link <node> <incarnation>"), with the sender's numbers in 16 hex digits
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says

@@ -141,6 +141,7 @@ func (k *link) pingLocked(now time.Duration) {
 	k.traffic = false
 	k.sendStatusLocked()
 	k.sendGenerationLocked()
+	k.sendRequiredLocked()
 	k.queue.control(kindPing, beat(k.ping.n))
 }
 

@@ -24,6 +24,7 @@ const (
 	kindPiece      = wire.KindTransport + 5
 	kindStatus     = wire.KindTransport + 6
 	kindGeneration = wire.KindTransport + 7
+	kindRequired   = wire.KindTransport + 8
 )
 
 // lowestVersion is the oldest version of frames that this node can read; wire.Version is the newest.
@@ -101,7 +102,11 @@ var (
 type levels struct {
 	level    wire.FeatureLevel // of the sender in a hello, and of both sides in a welcome
 	required wire.FeatureLevel // that the sender has passed to RequireLevel
+	holds    bool              // the sender has Options.HoldsUpgrade
 }
+
+// flagHolds is levels.holds in the last byte of a greeting.
+const flagHolds = 1
 
 // hello is the first frame of the dialing node.
 type hello struct {
@@ -160,29 +165,35 @@ func appendWelcome(dst []byte, w *welcome) []byte {
 	return wire.AppendControl(dst, kindWelcome, appendEnd(body, w.status, w.levels, w.claim))
 }
 
-// noMembers is an empty list of rollback.Requirements. It is left out if nothing follows it.
+// noMembers is an empty list of rollback.Requirements.
 const noMembers = "\x00\x00"
 
-// appendEnd appends the end of a greeting: the mark, the status, the levels and the claim.
+// appendEnd appends the end of a greeting: the mark, the status, the levels, the claim and the flags. It leaves out empty fields at the end.
 func appendEnd(body []byte, s rollback.Status, l levels, c claim) []byte {
 	body = append(body, greetingMark...)
 	members := s.Members // they follow the level, which has a fixed place
 	s.Members = ""
 	body = append(binary.BigEndian.AppendUint16(s.Append(body), uint16(l.level)), members...)
-	if l.required == 0 && c == (claim{}) {
-		return body
-	}
+	end := len(body)
 	if members == "" {
 		body = append(body, noMembers...)
 	}
-	if body = binary.BigEndian.AppendUint16(body, uint16(l.required)); c == (claim{}) {
-		return body
+	body = binary.BigEndian.AppendUint16(body, uint16(l.required))
+	if l.required != 0 {
+		end = len(body)
 	}
 	body = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(body, c.proof), c.generation)
-	if c.passwords == "" {
-		return body
+	if c != (claim{}) {
+		end = len(body)
 	}
-	return append(append(body, byte(len(c.passwords))), c.passwords...)
+	body = append(append(body, byte(len(c.passwords))), c.passwords...)
+	if c.passwords != "" {
+		end = len(body)
+	}
+	if l.holds {
+		return append(body, flagHolds)
+	}
+	return body[:end]
 }
 
 // parseEnd reads the end of a greeting. A greeting without the mark or without a level has level 0, so that its refusal can name the
@@ -208,6 +219,8 @@ func parseEnd(end []byte, c *claim) (s rollback.Status, l levels, err error) {
 	}
 	if at += claimLen; len(rest) > at && len(rest) > at+int(rest[at]) {
 		c.passwords = string(rest[at+1:][:rest[at]])
+		flags := rest[at+1+len(c.passwords):]
+		l.holds = len(flags) > 0 && flags[0]&flagHolds != 0
 	}
 	return s, l, nil
 }
@@ -301,7 +314,13 @@ func (l *Links) FeatureLevel(id object.NodeID) (level wire.FeatureLevel, known b
 	return wire.FeatureLevel(k.level.Load()), true
 }
 
-// RequiredBy returns the level that a peer required of all nodes when it was last connected.
+// Holds reports whether a peer had Options.HoldsUpgrade when it was last connected.
+func (l *Links) Holds(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	return k != nil && k.holds.Load()
+}
+
+// RequiredBy returns the highest level that a peer has required of all nodes.
 func (l *Links) RequiredBy(id object.NodeID) wire.FeatureLevel {
 	if k := (*l.links.Load())[id]; k != nil {
 		return wire.FeatureLevel(k.required.Load())
@@ -346,15 +365,53 @@ func (l *Links) checkRelease(peer levels) error {
 	return nil
 }
 
-// RequireLevel ends the connections of peers below a level, and refuses such peers from now on.
+// RequireLevel ends the connections of peers below a level, and refuses such peers from now on. The other peers learn the level.
 func (l *Links) RequireLevel(level wire.FeatureLevel) {
 	l.minLevel.Store(uint32(level))
 	for _, k := range *l.links.Load() {
 		k.mu.Lock()
 		halves := []*half{k.in, k.out}
+		if k.out != nil {
+			k.sendRequiredLocked()
+			k.wakeLocked()
+		}
 		k.mu.Unlock()
 		closeAll(slices.DeleteFunc(halves, func(h *half) bool { return h == nil || !l.outdated(h.level) }))
 	}
+}
+
+// sendRequiredLocked queues the required level if it has risen since the hello. Release 0.8 does not know that frame.
+// REQUIRES: there is a connection out.
+func (k *link) sendRequiredLocked() {
+	if level := k.links.required(); level > k.out.toldRequired && k.out.level >= wire.FeatureLevel9 {
+		k.out.toldRequired = level
+		k.queue.control(kindRequired, beat(uint64(level)))
+	}
+}
+
+// receiveRequired takes in a required level that came over h.
+func (k *link) receiveRequired(h *half, level uint64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.raiseRequiredLocked(wire.FeatureLevel(min(level, uint64(h.level))))
+}
+
+// raiseRequiredLocked keeps the highest level, because a greeting can be handled after a frame that the peer has sent later.
+func (k *link) raiseRequiredLocked(level wire.FeatureLevel) {
+	k.required.Store(max(k.required.Load(), uint32(level)))
+}
+
+// greetLocked takes in the levels of a successful handshake.
+func (k *link) greetLocked(peer levels) {
+	k.holds.Store(peer.holds) // before the level, which lets the upgrade finish
+	k.level.Store(uint32(peer.level))
+	k.raiseRequiredLocked(peer.required)
+	k.greeted.Store(true)
+}
+
+// levelsWith returns the levels for a greeting of this node.
+func (l *Links) levelsWith(level wire.FeatureLevel) levels {
+	return levels{level: level, required: l.required(), holds: l.holdsUpgrade}
 }
 
 func (l *Links) outdated(level wire.FeatureLevel) bool {

@@ -280,7 +280,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 			t.Cleanup(func() { _ = conn.Close() })
 			_, body, err := readGreeting(conn)
 			// A higher level than the recorded one would make an unfinished peer cut its links to older members.
-			if h, bad := decodeHello(body); err != nil || bad != nil || h.levels != (levels{wire.OwnFeatureLevel, c.required}) {
+			if h, bad := decodeHello(body); err != nil || bad != nil || h.levels != (levels{level: wire.OwnFeatureLevel, required: c.required}) {
 				t.Fatalf("the hello is %+v: %v, %v", h, err, bad)
 			}
 			write(t, conn, recordedGreeting(t, c.release+" welcome"))
@@ -332,11 +332,31 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 // The required level follows the list of members, which a greeting without that level leaves out if it is empty.
 func TestRequiredLevelInGreetings(t *testing.T) {
 	for _, members := range []rollback.Requirements{"", rollback.ParseRequirements(append([]byte{0, 1}, make([]byte, 100)...))} {
-		for _, sent := range []levels{{wire.FeatureLevel8, 0}, {wire.FeatureLevel9, wire.FeatureLevel8}} {
+		for _, sent := range []levels{
+			{level: wire.FeatureLevel8}, {level: wire.FeatureLevel9, required: wire.FeatureLevel8}, {level: wire.FeatureLevel9, holds: true},
+		} {
 			status, got, err := parseEnd(appendEnd(nil, rollback.Status{Members: members}, sent, claim{}), new(claim))
 			if err != nil || got != sent || status.Members != members {
 				t.Errorf("%v with the members %q arrives as %v with %q: %v", sent, members, got, status.Members, err)
 			}
 		}
+	}
+}
+
+// A peer learns of a hold in the handshake, and of the finish over the same connection.
+func TestHoldAndFinishReachThePeer(t *testing.T) {
+	a, b := pair(t, func(o *Options) { o.HoldsUpgrade = o.Self == 1 })
+	if !b.links.Holds(1) || a.links.Holds(2) {
+		t.Errorf("node 1 holds: %t, node 2 holds: %t", b.links.Holds(1), a.links.Holds(2))
+	}
+	b.take()
+	a.links.RequireLevel(wire.FeatureLevel9)
+	for began := time.Now(); b.links.RequiredBy(1) != wire.FeatureLevel9; <-time.After(time.Millisecond) {
+		if time.Since(began) > hangLimit {
+			t.Fatal("the peer has not learned the level")
+		}
+	}
+	if events := b.take(); events != "[]" {
+		t.Errorf("the link has changed: %s", events)
 	}
 }

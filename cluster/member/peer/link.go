@@ -69,7 +69,8 @@ type link struct {
 	badRows  atomic.Uint64
 	greeted  atomic.Bool   // a handshake with the peer has succeeded
 	level    atomic.Uint32 // the feature level of the last handshake; stored before greeted
-	required atomic.Uint32 // the level that the peer required then
+	required atomic.Uint32 // the highest level that the peer has required
+	holds    atomic.Bool   // the peer held the upgrade at the last handshake
 	held     atomic.Int64  // bytes of long messages that are arriving or with the handler
 	unheld   atomic.Uint64 // long messages for which there was no room
 	handled  atomic.Int64  // since when the handler has its present long message; 0: it has none
@@ -91,6 +92,7 @@ type half struct {
 	// Of a connection out:
 	pongAt         time.Duration // when a pong was queued that is not written yet; 0: there is none
 	toldGeneration uint64
+	toldRequired   wire.FeatureLevel
 }
 
 // ping is the last ping that was sent.
@@ -230,9 +232,7 @@ func (k *link) holdOut(h *half, to route) error {
 	}
 	stale := k.meetLocked(h)
 	k.out = h
-	k.level.Store(uint32(h.level))
-	k.required.Store(uint32(h.required))
-	k.greeted.Store(true)
+	k.greetLocked(h.levels)
 	k.counts.dials++
 	if k.owes {
 		k.queue.control(kindPong, beat(k.owed))
@@ -258,9 +258,7 @@ func (k *link) holdIn(h *half) bool {
 	}
 	h.heard = k.links.now()
 	k.in = h
-	k.level.Store(uint32(h.level))
-	k.required.Store(uint32(h.required))
-	k.greeted.Store(true)
+	k.greetLocked(h.levels)
 	k.owes = false
 	if k.out != nil {
 		k.pingLocked(h.heard)

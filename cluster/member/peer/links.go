@@ -32,11 +32,13 @@ type Links struct {
 	limits   Limits
 	log      *slog.Logger
 
-	keys        [][]byte
-	passwords   string // for claim.passwords
-	demand      func() Demand
-	generations func() uint64 // may be nil
-	onStale     func()        // may be nil
+	keys      [][]byte
+	passwords string // for claim.passwords
+
+	holdsUpgrade bool // as in Options
+	demand       func() Demand
+	generations  func() uint64 // may be nil
+	onStale      func()        // may be nil
 
 	lanes  int
 	laneOf func(wire.Message) (int, bool)
@@ -79,7 +81,7 @@ func New(o Options) (*Links, error) {
 		self: o.Self, inc: o.Incarnation, listener: o.Listener, dialer: o.Dial, handler: o.Handler, guard: o.Guard,
 		progress: o.Progress, limits: o.Limits.withDefaults(), log: o.Logger, start: time.Now(),
 		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}), lanes: o.Lanes, laneOf: o.LaneOf,
-		keys: o.Keys, generations: o.Generation, onStale: o.OnStale,
+		keys: o.Keys, generations: o.Generation, onStale: o.OnStale, holdsUpgrade: o.HoldsUpgrade,
 		passwords: passwordProofs(o.Passwords[:min(len(o.Passwords), maxPasswords)], o.Self, o.Incarnation), demand: o.Demand,
 	}
 	if l.log == nil {

@@ -153,7 +153,7 @@ func (r *reader) decodeInPlace(frame []byte) error {
 	return nil
 }
 
-// control handles a ping, a pong, a piece or a status.
+// control handles the frames that only links use.
 func (r *reader) control(frame []byte) error {
 	kind, body, err := wire.Control(frame)
 	if err != nil {
@@ -165,7 +165,7 @@ func (r *reader) control(frame []byte) error {
 	if kind == kindStatus {
 		return r.link.receiveStatus(body)
 	}
-	if (kind != kindPing && kind != kindPong && kind != kindGeneration) || len(body) != 8 {
+	if (kind != kindPing && kind != kindPong && kind != kindGeneration && kind != kindRequired) || len(body) != 8 {
 		return fmt.Errorf("%w: %s of %d bytes", wire.ErrUnknown, kind, len(body))
 	}
 	switch n := binary.BigEndian.Uint64(body); kind {
@@ -174,6 +174,8 @@ func (r *reader) control(frame []byte) error {
 		r.link.pinged(r.half, n)
 	case kindPong:
 		r.link.ponged(r.half, n)
+	case kindRequired:
+		r.link.receiveRequired(r.half, n)
 	default:
 		r.link.receiveGeneration(r.half, n)
 	}

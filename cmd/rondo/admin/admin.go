@@ -28,6 +28,7 @@ func New(p cli.Process, nodeID *cobra.Command) *cobra.Command {
 	ring := &cobra.Command{Use: "ring", Short: "Show the placement of data, and plan changes to it", Args: help.KnownCommand, RunE: help.PrintAndFail}
 	ring.AddCommand(newRingStatus(p), newRingWait(p))
 	ring.AddCommand(ringChanges(p)...)
+	ring.AddCommand(newFinishUpgrade(p))
 	nodes.AddCommand(nodeChanges(p)...)
 	cmd.AddCommand(nodes, ring, newTop(p), newUsage(p), newRepair(p), newScrub(p), newAudit(p), newTier(p), newBackup(p), newAdminRestore(p), newAdvise(p))
 	help.GroupCommands(cmd, "Inspect and change the cluster", "node", "ring", "top", "usage", "advise", "tier")

@@ -1,0 +1,29 @@
+package admin
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/cmd/rondo/cli"
+)
+
+func newFinishUpgrade(p cli.Process) *cobra.Command {
+	o := &adminFlags{p: p}
+	cmd := &cobra.Command{
+		Use: "finish-upgrade", Short: "Finish an upgrade that upgrade.finish holds, and give up the way back", Args: cobra.NoArgs,
+		Long: `Finish an upgrade that the setting upgrade.finish holds, on all nodes or on a standalone
+node. All members must be up, and run this release. Afterwards, release 0.8 refuses
+the data and new backups. rondo status lists what waits for the finish.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			reply, body, err := decode[adminapi.FinishUpgradeReply](o.client().Post(cmd.Context(), adminapi.FinishUpgradePath, struct{}{}))
+			if err != nil {
+				return err
+			}
+			if reply.Already {
+				return o.print(body, "The upgrade was already finished.\n")
+			}
+			return o.print(body, "The upgrade is finished. The data can no longer go back to 0.8.\n")
+		},
+	}
+	return o.bind(cmd, false, false)
+}

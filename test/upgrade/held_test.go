@@ -1,0 +1,248 @@
+//go:build blackbox
+
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/test/harness"
+)
+
+const (
+	holdFlag     = "--upgrade.finish=manual"
+	isUnfinished = "The upgrade is unfinished"
+	wasFinished  = "already finished"
+)
+
+// startHeld starts a stopped node with this build, and holds its upgrade.
+func startHeld(n *harness.Node) {
+	n.Options.Flags = append(slices.Clone(n.Options.Flags), holdFlag)
+	n.Upgrade()
+}
+
+// startOld starts a stopped node with release 0.8, as the guide's way back says.
+func startOld(t *testing.T, n *harness.Node) {
+	n.Options.Flags = slices.DeleteFunc(slices.Clone(n.Options.Flags), func(flag string) bool { return flag == holdFlag })
+	n.SetBinary(harness.LastRelease(t))
+	n.Start()
+}
+
+// wantOutput runs a command of rondo at a node, and expects texts in its output or its error. It returns the command's error.
+func wantOutput(t *testing.T, n *harness.Node, command string, texts ...string) error {
+	t.Helper()
+	out, err := n.Run(strings.Fields(command)...)
+	for _, text := range texts {
+		if !strings.Contains(fmt.Sprint(string(out), err), text) {
+			t.Fatalf("rondo %s does not say %q: %v\n%s", command, text, err, out)
+		}
+	}
+	return err
+}
+
+func wantFinished(t *testing.T, n *harness.Node) {
+	t.Helper()
+	if out, err := n.Run("status", "--check"); err != nil || strings.Contains(string(out), isUnfinished) {
+		t.Errorf("the status after the finish: %v\n%s", err, out)
+	}
+	wantReply(t, n, "NOGROUP", "XNACK", "none", "group", "FAIL", "IDS", "1", "1-1")
+	harness.Must(t, wantOutput(t, n, "admin ring finish-upgrade", wasFinished))
+}
+
+// Three nodes under load run this build, go back to 0.8, and are upgraded again. An operator then finishes the upgrade.
+func TestHeldUpgrade(t *testing.T) {
+	skipIfShort(t)
+	ring, old := startLastRelease(t, 3), harness.LastRelease(t)
+	first, second, third := ring.Nodes[0], ring.Nodes[1], ring.Nodes[2]
+	l := startLoad(t, ring)
+	backups := phaseBackups{load: l, ring: ring, repository: filepath.Join(t.TempDir(), "repository")}
+	phase := func(name string) {
+		l.runPhase()
+		l.checkLinearWorks()
+		backups.take(name)
+	}
+	restart := func(n *harness.Node, end func(), start func(*harness.Node)) {
+		l.restart(ring, func() {
+			end()
+			l.awaitSteps(1)
+			start(n)
+		})
+	}
+	phase("before")
+
+	restart(first, first.Stop, startHeld)
+	phase("mixed")
+	if wantOutput(t, first, "admin ring finish-upgrade", "which still run 0.8") == nil {
+		t.Fatal("the upgrade was finished beside members of 0.8")
+	}
+	restart(second, second.Stop, startHeld)
+	restart(third, third.Stop, startHeld)
+	l.checkFeed(ring)
+	l.checkFlush(ring)
+	wantReply(t, first, "+OK", "ACL", "SETUSER", "app", "on", ">secret", "+@all", "~*", "rate=1000")
+	phase("held")
+	for _, n := range ring.Nodes {
+		harness.Must(t, wantOutput(t, n, "status --check", isUnfinished, "XNACK", "rondo admin ring finish-upgrade"))
+	}
+
+	for i, end := range []func(){first.Stop, second.Kill, third.Stop} { // after a kill, 0.8 must replay the log of this build
+		restart(ring.Nodes[i], end, func(n *harness.Node) { startOld(t, n) })
+		wantReply(t, ring.Nodes[i], "+OK", "AUTH", "app", "secret")
+	}
+	l.checkFeed(ring)
+	phase("back")
+
+	// One member with the setting holds the whole cluster, also while that member is down.
+	restart(first, first.Stop, startHeld)
+	l.upgrade(ring, second, 1)
+	l.upgrade(ring, third, 1)
+	l.restart(ring, func() {
+		first.Stop()
+		ring.Until("the stopped node is down", func() bool {
+			out, _ := second.Run("status") // its exit code does not matter
+			return strings.Contains(string(out), "which is down")
+		})
+		if wantOutput(t, second, "admin ring finish-upgrade", "which is down") == nil {
+			t.Fatal("the upgrade was finished without a member")
+		}
+		first.Start()
+	})
+	phase("again")
+	checkSwitch(t, ring, false)
+
+	ring.AdminAt(second, "ring", "finish-upgrade") // no command of the load may fail here
+	for _, n := range ring.Nodes {
+		wantFinished(t, n)
+	}
+	l.checkFeed(ring)
+	phase("finished")
+	l.stop()
+	t.Logf("%d steps, %d failed during restarts", l.succeeded.Load(), l.excused.Load())
+	for _, c := range l.clients {
+		harness.Must(t, l.verifyAll(t.Context(), c))
+	}
+
+	for _, n := range ring.Nodes {
+		n.Stop()
+	}
+	for _, n := range ring.Nodes {
+		n.Options.Flags = patient()
+		wantIntactRefusal(t, n)
+	}
+	for _, n := range ring.Nodes {
+		n.Upgrade()
+	}
+	l.awaitRecovery(ring)
+	harness.Must(t, l.verifyAll(t.Context(), l.clients[0]))
+	backups.restoreAll(old, "finished")
+}
+
+// wantIntactRefusal expects release 0.8 to refuse the directory of a stopped node, and to change no file.
+func wantIntactRefusal(t *testing.T, n *harness.Node) {
+	t.Helper()
+	copied := t.TempDir()
+	harness.Must(t, os.CopyFS(copied, os.DirFS(n.Dir)))
+	wantRefusal(t, n, harness.LastRelease(t), "has format 16", "start the newer version")
+	harness.Must(t, runTool(t, "diff", "-r", "--exclude=LOCK", copied, n.Dir))
+}
+
+// phaseBackups are backups that were taken under load, with the contents that each must have.
+type phaseBackups struct {
+	*load
+	ring       *harness.Ring
+	repository string
+	taken      []phaseBackup
+}
+
+type phaseBackup struct {
+	name string
+	records
+}
+
+func (b *phaseBackups) take(name string) {
+	before := b.snapshot()
+	b.ring.AdminAt(b.ring.Nodes[0], "backup", name, "--to", b.repository)
+	b.taken = append(b.taken, phaseBackup{name, between(before, b.snapshot())})
+}
+
+// restoreAll restores each backup with this build and with the old build, which must refuse only one backup.
+func (b *phaseBackups) restoreAll(old, refused string) {
+	for _, backup := range b.taken {
+		for release, binary := range map[string]string{"0.8": old, "this build": ""} {
+			b.t.Run(backup.name+" by "+release, func(t *testing.T) {
+				n := harness.StartRondo(t, harness.Options{Binary: binary})
+				out, err := n.RunWithin(harness.Patience, "admin", "restore", backup.name, "--from", b.repository)
+				if binary == old && backup.name == refused {
+					if err == nil || !strings.Contains(err.Error(), "version") {
+						t.Fatalf("the backup is not refused for its version: %v\n%s", err, out)
+					}
+					return
+				}
+				harness.Must(t, err)
+				harness.Must(t, backup.verifyAll(t.Context(), connect(t, n, 0)))
+			})
+		}
+	}
+}
+
+// A standalone node goes back and forth with all types of data, whether or not another node can join it.
+func TestHeldUpgradeOfStandaloneNode(t *testing.T) {
+	skipIfShort(t)
+	for name, flags := range map[string][]string{"joinable": nil, "not joinable": {"--peer", "0.0.0.0:0"}} {
+		t.Run(name, func(t *testing.T) {
+			ctx := t.Context()
+			n := harness.StartRondo(t, harness.Options{Binary: harness.LastRelease(t), Durability: "always", Flags: flags})
+			data := writeAllKinds(t, release08(), connect(t, n, 0))
+			verifyAndWrite := func() {
+				t.Helper()
+				c := connect(t, n, 0)
+				harness.Must(t, data.verifyAll(ctx, c))
+				harness.Must(t, data.fill(ctx, c, 10))
+			}
+			for _, end := range []func(){n.Stop, n.Kill} {
+				n.Stop()
+				startHeld(n)
+				verifyAndWrite()
+				harness.Must(t, wantOutput(t, n, "status --check", isUnfinished, "XNACK", "rondo admin ring finish-upgrade"))
+				end()
+				startOld(t, n)
+				verifyAndWrite()
+			}
+			n.Stop()
+			startHeld(n)
+			harness.Must(t, wantOutput(t, n, "admin ring finish-upgrade", "The upgrade is finished"))
+			wantFinished(t, n)
+			verifyAndWrite()
+			n.Stop()
+			n.Start() // the setting no longer holds anything
+			wantFinished(t, n)
+			n.Stop()
+			n.Options.Flags = flags
+			wantIntactRefusal(t, n)
+			n.Upgrade()
+			verifyAndWrite()
+		})
+	}
+}
+
+func TestWayBackNamesAllNewSettings(t *testing.T) {
+	skipIfShort(t)
+	guide, err := os.ReadFile("../../docs/upgrade.md")
+	harness.Must(t, err)
+	_, wayBack, _ := strings.Cut(string(guide), "\n## Go back to 0.8\n")
+	wayBack, _, _ = strings.Cut(wayBack, "\n#")
+	var unknown []string
+	for _, s := range conf.Settings() {
+		if err := runTool(t, harness.LastRelease(t), "config", "print", "--"+s.Name+"="+s.Default()); err != nil && strings.Contains(err.Error(), "unknown") {
+			unknown = append(unknown, s.Name)
+		}
+	}
+	if len(unknown) == 0 || slices.ContainsFunc(unknown, func(name string) bool { return !strings.Contains(wayBack, "`"+name+"`") }) {
+		t.Errorf("release 0.8 does not know the settings %q, and the guide says:\n%s", unknown, wayBack)
+	}
+}
