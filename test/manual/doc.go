@@ -1,6 +1,7 @@
 // Package manual runs the examples of docs/conflicts.md and docs/queues.md against real nodes. The settings, the commands, the Go program and
 // their output all come from the page, so that the page cannot drift from the product. So do the metrics of transactions in docs/monitoring.md.
-// The four guides run in sequence on one cluster, with directories and shell functions in place of other machines: see TestGuides.
+// So do the commands of docs/dynamodb.md.
+// The four guides and the change of a password run under load, with directories and shell functions in place of other machines: see TestGuides.
 // So do the cluster of docs/install.md, the recipe that grows a node, the HAProxy example, and the restore to a time in docs/backup.md.
 // The commands of the README run against rondo dev, in a network namespace.
 // The programs of docs/feed.md run too, and its rules are checked on a standalone node and on a cluster.

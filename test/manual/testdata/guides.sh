@@ -1,4 +1,4 @@
-# The reader of the four guides. "follow PAGE HEADING" runs the next command block under that heading, and "edit" is a sed script for it.
+# The reader of the guides, for the stories guides-*.sh. "follow PAGE HEADING" runs the next command block under that heading, and "edit" is a sed script for it.
 step() { echo "== $SECONDS s: $*"; }
 block() { step "$@" >&2; sed "${edit:-}" "blocks/$1 $2"; touch "blocks/$1 $2.used"; }
 follow() { eval "$(block "$@")"; }
@@ -16,101 +16,72 @@ hold() { touch hold; eventually test -e held; eventually finished now; }
 resume() { rm hold; sleep 0.3; rm held; }
 exceeds() { (($(wc -l <done) > $1)); }
 flows() { eventually exceeds $(($(wc -l <done) + 10)); }
+drain() {
+	(($(grep -c ^later accepted) > 50))
+	work later
+	eventually finished later
+	kill $worker; wait $worker || true
+	step "$(wc -l <accepted) jobs were accepted, and $(sort done | uniq -d | wc -l) ran twice"
+	echo "$(missing . | wc -l) jobs are lost" >>seen
+}
 touch accepted done
 
-block production "2. Choose the settings.yaml" >shared.yml
-follow production "3. Start the nodes.sh"
-follow production "4. Limit the application's user.sh" | grep -x OK
-follow production "5. Check the backups.sh"
-cp rondo-cluster/ca.crt .
-block production "6. Turn on the alerts.yaml" >prometheus.yml
-prometheus --config.file prometheus.yml --web.listen-address 127.0.0.1:9090 >prometheus.log 2>&1 & prometheus=$!
+found_cluster() {
+	block production "2. Choose the settings.yaml" >shared.yml
+	follow production "3. Start the nodes.sh"
+	follow production "4. Limit the application's user.sh" | grep -x OK
+	follow production "5. Check the backups.sh"
+	cp rondo-cluster/ca.crt .
+}
+connect_app() {
+	block move "3. Prepare the application.python" >broker.py
+	export APP_PASSWORD=$(<rondo-cluster/passwords/app)
+	start_app
+}
 
-redis-server --bind 10.0.0.9 --requirepass old-password --save '' >redis.log & redis=$!
-echo 'import celery; app = celery.Celery(broker="redis://:old-password@10.0.0.9")' >broker.py
-start_app
-follow move "1. Check the old server.sh"
-eval "$(edit='s/^rondo import.*/& >import.log 2>\&1 \&/' block move "2. Copy the data.sh")"; import=$!
-eventually grep -q following import.log
-flows
-stop_app
-kill -INT $import; wait $import
-kill $redis
-block move "3. Prepare the application.python" >broker.py
-export APP_PASSWORD=$(<rondo-cluster/passwords/app)
-start_app
-REDISCLI_AUTH=$APP_PASSWORD redis-cli --tls --cacert ca.crt --user app -h 10.0.0.2 flushall | grep NOPERM
+# Celery keeps its connections, and so seldom logs in. This client logs in all the time, at each kind of port of every node.
+# It reads its password from the file "password" in each round. A node that restarts may refuse the connection, but never the password.
+log_in() { REDISCLI_AUTH=$2 timeout 10 redis-cli --tls --cacert ca.crt --user $1 -h $3 -p $4 ping 2>&1 || true; }
+keep_logging_in() {
+	local password host port
+	while [ -e password ]; do
+		password=$(<password)
+		for host in 10.0.0.{1,2,3}; do
+			for port in 6379 7379 26379 27379; do log_in $1 "$password" $host $port; done
+			curl -sS -m 10 --cacert ca.crt -u "$1:$password" -H 'Rondo-Admin: 1' -o activity -w '%{http_code}\n' https://$host:18379/admin/activity 2>&1 || true
+		done >>logins.log
+		echo >>rounds
+		sleep 0.1
+	done
+}
+has_rounds() { (($(wc -l <rounds) >= $1)); }
+whole_round() { eventually has_rounds $(($(wc -l <rounds) + 2)); }
+# As in a crash, Celery can lose the job that it is fetching when its connection ends.
+restart() { hold; ssh $1 'sudo systemctl restart rondo && sudo rondo admin ring wait --healthy' >/dev/null; resume; flows; whole_round; }
 
-scraped() { [ "$(promtool query instant http://127.0.0.1:9090 'up == 1' | grep -c rondo)" = 3 ]; }
-eventually scraped
-kill $prometheus
+# change_password USER follows security.md. One node restarts while the user has two passwords, and another with its edited file.
+change_password() {
+	local name=$1 old=$(<rondo-cluster/passwords/$1) host
+	echo $old >password; : >rounds; : >logins.log
+	keep_logging_in $name & local client=$!
+	whole_round
+	edit="s/^user=app/user=$name/" follow security "Change a password.sh" >reply
+	grep -x OK reply
+	whole_round
+	restart 10.0.0.1
 
-# As move.md says, Celery can lose the job that it is fetching when its node dies. So no job is under way at that instant.
-hold; crash 10.0.0.3; resume
-follow incidents "First look.sh" | grep DEGRADED
-flows
-follow incidents "A node is down.sh"
+	cp $file.new password.new; mv password.new password
+	if [ $name = app ]; then stop_app; APP_PASSWORD=$(<password); start_app; fi
+	whole_round
+	follow security "Change a password.2.sh" >reply
+	grep -x OK reply
+	flows; whole_round
+	restart 10.0.0.2
 
-hold; crash 10.0.0.3; resume
-rm -r machines/10.0.0.3/etc/rondo/data
-flows
-follow incidents "A dead disk.sh"
-follow incidents "A dead disk.2.sh"
-flows
-# The new node has the backup's keys, and the restorable range keeps growing.
-replaced=$(date -u +%FT%T.%3NZ)
-restorable() { ssh 10.0.0.3 sudo rondo backup list | awk -v time=$replaced '$1 == "restorable" && $4 > time' | grep .; }
-eventually restorable
-
-step "a whole machine is lost, if possible that of the application's node"
-lost=$(admin 10.0.0.2 -p 26379 sentinel get-master-addr-by-name mymaster | head -1)
-[ $lost != 10.0.0.1 ] || lost=10.0.0.2 # the guides' commands need the first node
-hold; crash $lost; resume
-rm -r machines/$lost
-edit="s/^old=.*/old=$lost new=10.0.0.4/" follow incidents "A dead disk.2.sh"
-flows
-ssh 10.0.0.4 sudo rondo admin backup replaced
-
-follow incidents "A full disk.sh" | grep -x OK
-admin 10.0.0.1 config set disk.reserve auto
-
-hold
-before=$(date -u +%FT%T.%3NZ)
-admin 10.0.0.1 flushall | grep -x OK
-[ "$(admin 10.0.0.1 exists later)" = 0 ]
-stop_app
-flush_is_listed() { flush=$(follow incidents "A wrong FLUSHALL.sh" 2>/dev/null | awk -v before=$before '$1 == "flush" && $2 >= before { print $2 }'); [ -n "$flush" ]; }
-eventually flush_is_listed
-edit="s/--at .*/--at $flush/" follow incidents "A wrong FLUSHALL.2.sh"
-start_app
-
-cp "$(command -v rondo)" rondo_0.9.0_amd64.deb
-touch rondo_0.8.0_amd64.deb
-follow upgrade "1. Check and back up.sh"
-edit="s/$lost/10.0.0.4/" follow upgrade "2. Upgrade each node.sh"
-follow upgrade "3. Finish.sh"
-for home in machines/*/home; do readlink /proc/$(<$home/pid)/exe; done | grep -c installed >>seen
-flows
-
-stop_app
-
-for host in $(ls machines | grep -vx 10.0.0.1); do crash $host; rm -r machines/$host; done
-no_quorum() { ssh 10.0.0.1 sudo rondo status | grep 'NO QUORUM'; }
-eventually no_quorum
-follow incidents "Lost quorum.sh"
-edit='s/^old=.*/old=10.0.0.4 new=10.0.0.4/' follow incidents "A dead disk.2.sh"
-edit='s/^old=.*/new=10.0.0.5/; s/--replace .old/--rack b/' follow incidents "A dead disk.2.sh"
-ssh 10.0.0.5 sudo rondo status | grep -o 'All . nodes are up' >>seen
-
-# Only nodes that began empty serve the waiting jobs.
-ssh 10.0.0.5 sudo rondo admin ring wait --healthy
-crash 10.0.0.1
-sed -i 's/^nodes = .*/nodes = ["10.0.0.4", "10.0.0.5"]/' broker.py
-(($(grep -c ^later accepted) > 50))
-work later
-eventually finished later
-kill $worker; wait $worker || true
-step "$(wc -l <accepted) jobs were accepted, and $(sort done | uniq -d | wc -l) ran twice"
-echo "$(missing . | wc -l) jobs are lost" >>seen
-
-for file in blocks/*.{sh,yaml,python}; do [ -e "$file.used" ] || echo "$file has not run" >>seen; done
+	rm password; wait $client
+	step "$(grep -cx 'PONG\|200' logins.log) logins as $name have succeeded"
+	if grep -iE 'WRONGPASS|NOAUTH|NOPERM|AUTH failed|authentication|invalid username|^4[0-9][0-9]$' logins.log worker.log producer.log; then exit 1; fi
+	[ "$(tail -n 15 logins.log | grep -cx 'PONG\|200')" = 15 ]
+	for host in 10.0.0.{1,2,3}; do log_in $name $old $host 7379 | grep -q WRONGPASS; done
+	if grep -rlE "$old|$(printf %s $old | sha256sum | cut -c-64)" rondo-cluster machines/*/etc/rondo/rondo.yml machines/*/home; then exit 1; fi
+}
