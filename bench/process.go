@@ -91,9 +91,10 @@ type process struct {
 	dir           string // of its data
 	workDir       string // empty: that of this program
 	logPath       string
-	core          int                   // -1: not pinned
-	memory        int64                 // limit in bytes, including the page cache; 0: none
-	group         *machine.MemoryCgroup // enforces that limit from launch until stop
+	core          int             // -1: not pinned
+	memory        int64           // limit in bytes, including the page cache; 0: none
+	disk          machine.Disk    // needs a limit on memory
+	group         *machine.Cgroup // enforces these limits from launch until stop
 }
 
 func (p *process) addr() string { return hostPort(nodeHost, p.port) }
@@ -140,7 +141,7 @@ func (p *process) launch() error {
 		if err := p.removeGroup(); err != nil {
 			return err
 		}
-		if p.group, err = machine.NewMemoryCgroup(p.memory); err != nil {
+		if p.group, err = machine.NewCgroup(machine.Limits{Memory: p.memory, Disk: p.disk}); err != nil {
 			return err
 		}
 		cmd = p.group.Command(cmd.Args...)

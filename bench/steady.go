@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/raw"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/internal/proc"
 )
 
@@ -63,6 +64,9 @@ func measureSteady(ctx context.Context, o SteadyOptions, work string) (SteadyRep
 		Setup: fmt.Sprintf("%d keys with %d-byte values; %s MB for each server, including the page cache; up to %s of rest after the load; steps of %s",
 			o.data().Keys, o.data().ValueSize, megabytes(o.Memory), o.IdleLimit, o.Duration),
 	}
+	if disk := o.Run.plan().disk; disk != (machine.Disk{}) {
+		report.Setup += fmt.Sprintf("; a disk of %d operations and %s MB a second", disk.OperationsPerSecond, megabytes(disk.BytesPerSecond))
+	}
 	pool := load.NewPool(load.Options{Seed: seed, ValueMax: o.data().ValueSize, Compressible: 0.5})
 	for _, server := range o.servers() {
 		t := steadyTurn{o: o, server: server, dir: filepath.Join(work, server.Name), pool: pool}
@@ -108,6 +112,10 @@ func (t *steadyTurn) start(ctx context.Context) (err error) {
 		return err
 	}
 	t.system = &system{name: t.server.Name, memory: t.o.Memory}
+	if disk := t.o.Run.plan().disk; disk != (machine.Disk{}) {
+		disk.Dir = filepath.Dir(t.dir)
+		t.system.disk = disk
+	}
 	return t.system.startAlone(ctx, t.server, t.dir)
 }
 

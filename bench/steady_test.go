@@ -11,11 +11,11 @@ import (
 
 func TestSteadyOptionsRefuse(t *testing.T) {
 	for want, spoil := range map[string]func(*SteadyOptions){
-		"node, large or join": func(o *SteadyOptions) { o.Run = "huge" },
-		"scale is 0":          func(o *SteadyOptions) { o.Scale = 0 },
-		"rates is":            func(o *SteadyOptions) { o.Rates = []int{1000, 0} },
-		"128mb":               func(o *SteadyOptions) { o.Memory = 512 },
-		"no-such-kvrocks":     func(o *SteadyOptions) { o.Kvrocks = "no-such-kvrocks" },
+		"large or join":   func(o *SteadyOptions) { o.Run = "huge" },
+		"scale is 0":      func(o *SteadyOptions) { o.Scale = 0 },
+		"rates is":        func(o *SteadyOptions) { o.Rates = []int{1000, 0} },
+		"128mb":           func(o *SteadyOptions) { o.Memory = 512 },
+		"no-such-kvrocks": func(o *SteadyOptions) { o.Kvrocks = "no-such-kvrocks" },
 	} {
 		o := DefaultSteadyOptions()
 		o.Rondo = os.Args[0]

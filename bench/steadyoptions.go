@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/budget"
 	"github.com/rondokv/rondo/bench/load"
+	"github.com/rondokv/rondo/internal/machine"
 )
 
 // SteadyRun selects the servers and the data of MeasureSteady.
@@ -18,6 +19,7 @@ type SteadyRun string
 // The runs of MeasureSteady.
 const (
 	SteadyNode  SteadyRun = "node"  // a standalone node beside Kvrocks, with values of 1 KB
+	SteadyCloud SteadyRun = "cloud" // likewise on a cloud volume, with values of 300 bytes
 	SteadyLarge SteadyRun = "large" // three nodes, with values of 8 KB
 	SteadyJoin  SteadyRun = "join"  // three nodes and then a fourth, with values of 1 KB
 )
@@ -41,13 +43,23 @@ type steadyPlan struct {
 	valueSize int
 	memory    int64
 	topRate   int
-	last      SteadyStep // runs only at the highest rate; empty = none
+	last      SteadyStep   // runs only at the highest rate; empty = none
+	disk      machine.Disk // of a standalone node, without its directory; zero = unlimited
 }
+
+// cloudVolume has the base rates of Amazon's gp3.
+func cloudVolume() machine.Disk {
+	return machine.Disk{OperationsPerSecond: 3000, BytesPerSecond: 125 << 20}
+}
+
+// HasKvrocks reports whether the run compares a standalone node with Kvrocks.
+func (r SteadyRun) HasKvrocks() bool { return r.plan().nodes == 1 }
 
 // plan is zero for an unknown run.
 func (r SteadyRun) plan() steadyPlan {
 	return map[SteadyRun]steadyPlan{
 		SteadyNode:  {nodes: 1, keys: 3_000_000, valueSize: 1000, memory: 512 << 20, topRate: 10_000},
+		SteadyCloud: {nodes: 1, keys: 8_000_000, valueSize: 300, memory: 256 << 20, topRate: 10_000, last: SteadySet, disk: cloudVolume()},
 		SteadyLarge: {nodes: 3, keys: 150_000, valueSize: 8000, memory: 320 << 20, topRate: 2000, last: SteadySet},
 		SteadyJoin:  {nodes: 3, keys: 1_000_000, valueSize: 1000, memory: 320 << 20, topRate: 2000, last: SteadyJoining},
 	}[r]
@@ -58,7 +70,7 @@ type SteadyOptions struct {
 	Run       SteadyRun
 	Rondo     string   // program
 	Against   string   // another rondo; empty = none
-	Kvrocks   string   // program, for SteadyNode only; empty = none
+	Kvrocks   string   // program, for standalone runs; empty = none
 	RondoArgs []string // further arguments of every node
 
 	Scale     float64       // multiplies the number of keys
@@ -89,7 +101,7 @@ func (o SteadyOptions) withDefaults() SteadyOptions {
 func (o SteadyOptions) Validate() error {
 	o = o.withDefaults()
 	err := cmp.Or(
-		load.Expect(o.Run.plan().nodes > 0, "run", o.Run, "node, large or join"),
+		load.Expect(o.Run.plan().nodes > 0, "run", o.Run, "node, cloud, large or join"),
 		load.Expect(o.Scale >= 0.001 && o.Scale <= 100, "scale", o.Scale, "0.001 to 100"),
 		load.Expect(o.Memory >= 128<<20 && o.Memory <= 32<<30, "memory", megabytes(o.Memory)+"mb", "128mb to 32gb"),
 		load.Expect(o.Rates[0] > 0 && slices.Max(o.Rates) <= 1_000_000, "rates", o.Rates, "1 to 1000000"),
@@ -123,7 +135,7 @@ func (o SteadyOptions) servers() []Server {
 	if o.Against != "" {
 		all = append(all, RondoServer(againstName, o.Against, o.nodeArgs()...))
 	}
-	if o.Kvrocks != "" && o.Run == SteadyNode {
+	if o.Kvrocks != "" && o.Run.HasKvrocks() {
 		all = append(all, KvrocksServer("Kvrocks", o.Kvrocks, budget.ForKvrocks(o.Memory).Args()...))
 	}
 	return all

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rondokv/rondo/bench/delay"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/machine"
 	"github.com/rondokv/rondo/internal/proc"
 )
 
@@ -20,8 +21,9 @@ type system struct {
 	name    string
 	version string
 	nodes   []*process
-	levels  bool  // connections take CONSISTENCY, and the load goes by CLUSTER SLOTS
-	memory  int64 // of each node; see process.memory
+	levels  bool         // connections take CONSISTENCY, and the load goes by CLUSTER SLOTS
+	memory  int64        // of each node; see process.memory
+	disk    machine.Disk // likewise
 }
 
 // entry is the address to ask, and gets all load where there are no slots.
@@ -81,7 +83,7 @@ func (s *system) calls() (int64, error) {
 // nodeOf returns the next node of a system, which is not started yet.
 func (s *system) nodeOf(server Server, dir string) process {
 	data := filepath.Join(dir, strconv.Itoa(len(s.nodes)+1))
-	return process{server: server, dir: data, logPath: data + ".log", core: -1, memory: s.memory}
+	return process{server: server, dir: data, logPath: data + ".log", core: -1, memory: s.memory, disk: s.disk}
 }
 
 // startAlone starts the only node of a system.

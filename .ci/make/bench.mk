@@ -49,7 +49,7 @@ PAGE    ?= docs/benchmarks.md
 TO_PAGE  = --page "$(PAGE)" $(COMMIT) $(ARGS)
 section  = $(BENCH) report --section $1 --time $2 --out "$(PAGE)" $(COMMIT) $(ARGS)
 
-page: page-cache page-commands page-cluster page-applications page-clients page-disk page-node-death page-steady ## all blocks except page-peers (25 minutes on two cores; needs root)
+page: page-cache page-commands page-cluster page-applications page-clients page-disk page-node-death page-steady page-cloud ## all blocks except page-peers (35 minutes on two cores; needs root)
 
 page-commands: $(RONDO)-bench tools-test ## the block on single commands
 	$(call section,commands,90s)
@@ -70,3 +70,5 @@ page-node-death: $(RONDO)-bench ## the block on the death of a node
 	$(call section,node-death,25s)
 page-steady: $(RONDO)-bench tools-kvrocks ## the block on latency at a fixed rate (root)
 	$(BENCH) steady --run node --scale 0.5 --memory 320mb --idle-limit 15s --duration 10s $(TO_PAGE)
+page-cloud: $(RONDO)-bench tools-kvrocks ## the block on a cloud disk (root)
+	$(BENCH) steady --run cloud --scale 0.5 --idle-limit 30s --duration 20s $(TO_PAGE)

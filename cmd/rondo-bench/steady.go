@@ -37,16 +37,18 @@ needs Linux, root and memory cgroups. To run without Kvrocks, pass --kvrocks=.
 --run selects the servers, the data, and the defaults of --memory and --rates:
   RUN    SERVERS          DATA    VALUES  MEMORY  RATES            LAST STEP
   node   1 node, Kvrocks  3 GB    1 KB    512mb   2500,5000,10000
+  cloud  1 node, Kvrocks  2.4 GB  300 B   256mb   2500,5000,10000  only SET
   large  3 nodes          1.2 GB  8 KB    320mb   500,1000,2000    only SET
   join   3 nodes          1 GB    1 KB    320mb   500,1000,2000    a node joins
 
+The run cloud also limits the disk to 3,000 operations and 125 MB a second.
 Error replies are counted. A wrong or missing value ends the run with status 1.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return b.run(cmd) },
 	}
 	f, o := cmd.Flags(), &b.o
 	f.SortFlags = false
-	f.StringSliceVar(&b.runs, "run", []string{string(bench.SteadyNode), string(bench.SteadyLarge), string(bench.SteadyJoin)}, "measurements: node, large, join")
+	f.StringSliceVar(&b.runs, "run", []string{string(bench.SteadyNode), string(bench.SteadyLarge), string(bench.SteadyJoin)}, "measurements: node, cloud, large, join")
 	f.IntSliceVar(&o.Rates, "rates", nil, "commands a second, for all nodes together; each rate has a zipfian and a uniform step")
 	conf.DurationVar(f, &o.Duration, "duration", o.Duration, "length of a step")
 	f.Float64Var(&o.Scale, "scale", o.Scale, "factor for the number of keys; it does not change --memory")
@@ -79,7 +81,7 @@ func (b *steadyBench) options(cmd *cobra.Command) (all []bench.SteadyOptions, er
 		}
 		all = append(all, o)
 	}
-	return all, load.Expect(len(all) > 0, "run", `""`, "node, large or join")
+	return all, load.Expect(len(all) > 0, "run", `""`, "node, cloud, large or join")
 }
 
 // run prints the table of each run as soon as that run ends, even if the run failed halfway.
@@ -90,7 +92,7 @@ func (b *steadyBench) run(cmd *cobra.Command) error {
 	}
 	var reports []bench.SteadyReport
 	for _, o := range all {
-		standard := len(o.RondoArgs) == 0 && (o.Kvrocks != "" || o.Run != bench.SteadyNode)
+		standard := len(o.RondoArgs) == 0 && (o.Kvrocks != "" || !o.Run.HasKvrocks())
 		page, err := b.page.forTable(cmd, benchreport.SteadyName(o.Run), standard)
 		if err != nil {
 			return err
