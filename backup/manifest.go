@@ -35,6 +35,9 @@ const (
 	manifestVersionOf08 = 7 // written until the upgrade is finished, so that 0.8 can restore the backup
 )
 
+// AfterUpgrade reports whether the backup was taken after the end of the upgrade, so that release 0.8 must not open its rows.
+func (m *Manifest) AfterUpgrade() bool { return m.Version > manifestVersionOf08 }
+
 // Manifest says what a backup is of.
 type Manifest struct {
 	Version int           `json:"version"`

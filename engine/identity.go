@@ -310,11 +310,16 @@ func (s *Store) HasRows() (some bool, err error) {
 
 // FinishUpgrade durably gives the directory the format upgrade.Latest, so that release 0.8 refuses it. A new directory does not have that
 // format, because its node may join a cluster that has not finished its upgrade.
-func (s *Store) FinishUpgrade() error {
-	if s.id.get().Finished {
+func (s *Store) FinishUpgrade() error { return s.setFinished(true) }
+
+// ForgetUpgrade undoes FinishUpgrade. REQUIRES: the store has no rows.
+func (s *Store) ForgetUpgrade() error { return s.setFinished(false) }
+
+func (s *Store) setFinished(finished bool) error {
+	if s.id.get().Finished == finished {
 		return nil
 	}
-	return s.id.update(func(id *identity) { id.Finished = true })
+	return s.id.update(func(id *identity) { id.Finished = finished })
 }
 
 // UpgradeFinished reports whether the directory has the format upgrade.Latest.

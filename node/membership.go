@@ -71,16 +71,14 @@ func describe(cfg conf.Config, ln listeners, n *Node) gossip.Description {
 	return gossip.Description{Name: cfg.NodeName(bound), Version: n.version, Admin: forwardAdvertise(n.advertise, ln.admin)}
 }
 
-func upgradeOptions(cfg conf.Config, n *Node) member.UpgradeOptions {
-	return member.UpgradeOptions{BeforeFinish: n.store.FinishUpgrade, Hold: cfg.UpgradeFinish == conf.UpgradeFinishManual}
-}
+func holdsUpgrade(cfg conf.Config) bool { return cfg.UpgradeFinish == conf.UpgradeFinishManual }
 
 // upgradeOf returns the upgrade of a node that is about to get its core.
 func upgradeOf(cfg conf.Config, n *Node) (*member.Upgrade, error) {
 	if n.members != nil {
 		return n.members.Upgrade, nil
 	}
-	return member.StandaloneUpgrade(n.store, n.log, upgradeOptions(cfg, n))
+	return member.StandaloneUpgrade(n.store, n.log, holdsUpgrade(cfg))
 }
 
 // newMembership makes the node's part in its ring. It sends nothing to other nodes before it is connected.
@@ -93,7 +91,7 @@ func newMembership(cfg conf.Config, n *Node) (m *membership, err error) {
 			default: // the node is stopping already
 			}
 		},
-		Upgrade: upgradeOptions(cfg, n),
+		HoldUpgrade: holdsUpgrade(cfg),
 		Tell: func(l member.Layout) error {
 			n.probe.layout.Store(&l)
 			n.eraser.Observe(l.View.Document)

@@ -53,7 +53,10 @@ func (j *judgement) upgrade() {
 		next = ""
 	}
 	j.find(Healthy, text, next)
-	waiting := []string{"overwrites without a disk read", "the newest users in a restore", "short SCAN cursors", "XNACK", "XREADGROUP CLAIM"}
+	waiting := []string{
+		"overwrites without a disk read", "the newest users in a restore", "backup.keep across a restore", "tiers in buckets with versioning",
+		"short SCAN cursors", "XNACK", "XREADGROUP CLAIM",
+	}
 	if len(j.p.Members) > 1 {
 		waiting = append([]string{
 			"SET at QUORUM at half the cost", "the order of messages, events and stream ids", "exports as snapshots",

@@ -116,6 +116,12 @@ func (r *Restorer) running() ([]ring.Member, *ring.Document) {
 	return nodes, d
 }
 
+// upgradeFinished reports whether the running node has finished its upgrade. A restore does not undo that.
+func (r *Restorer) upgradeFinished() bool {
+	core, _ := r.o.Serving()
+	return core != nil && core.UpgradeFinished()
+}
+
 const silentText = "the node is down, or did not answer in time"
 
 // probe gives a stepProbe to all members, and returns why the restore cannot begin.

@@ -31,8 +31,8 @@ type Options struct {
 	ClientID func(object.NodeID) string
 	// Load returns how busy the node is, in thousandths; false if that has not changed. It is called every second.
 	Load func(now time.Time) (uint32, bool)
-	// Upgrade says how the node finishes its upgrade.
-	Upgrade UpgradeOptions
+	// HoldUpgrade keeps all members from finishing their upgrade, until Upgrade.Finish is called on one of them.
+	HoldUpgrade bool
 	// Auto lets the node make plans by itself while it is the conductor.
 	Auto bool
 	// AcceptDataLoss lets the node serve although its data directory is an old copy, or a cluster expects a member at its address.
@@ -107,7 +107,7 @@ func New(c *State, o Options) (*Membership, error) {
 	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
-	m.Upgrade = &Upgrade{store: c.store, log: c.Logger, options: o.Upgrade, survey: m.surveyReleases, links: m.Links}
+	m.Upgrade = &Upgrade{store: c.store, log: c.Logger, hold: o.HoldUpgrade, survey: m.surveyReleases, links: m.Links}
 	if err := m.Upgrade.loadLevel(); err != nil {
 		return nil, err
 	}
@@ -185,7 +185,7 @@ func (m *Membership) link(peers []peer.Peer) {
 func (m *Membership) Connect(o peer.Options) error {
 	o.Handler, o.Guard, o.Progress, o.LaneOf = m, m.guard, m.progress, cluster.LaneOf
 	o.Keys, o.Generation, o.OnStale = m.keys, m.age.announced, m.guard.refuseStale
-	o.HoldsUpgrade = m.o.Upgrade.Hold
+	o.HoldsUpgrade = m.o.HoldUpgrade
 	links, err := peer.New(o)
 	if err != nil {
 		return err

@@ -23,6 +23,10 @@ type Store interface {
 	SaveState(name string, b []byte) error
 	// Sync makes all saved values durable.
 	Sync() error
+	// FinishUpgrade durably makes release 0.8 refuse the store, and UpgradeFinished reports that. ForgetUpgrade undoes it in a store without rows.
+	FinishUpgrade() error
+	UpgradeFinished() bool
+	ForgetUpgrade() error
 }
 
 // Names in the store.

@@ -45,7 +45,7 @@ func (s survey) level() wire.FeatureLevel {
 type UnfinishedUpgrade struct {
 	Old     []object.NodeID // they ran release 0.8 at their last handshake
 	Down    []object.NodeID // further members, whose release is unknown
-	Holding []object.NodeID // members with UpgradeOptions.Hold
+	Holding []object.NodeID // members with Options.HoldUpgrade
 }
 
 // Error implements error.

@@ -16,17 +16,8 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// levelState is the name in the store of the feature level that all members have reached.
+// levelState is the name in the store of the feature level that all members have reached, until the upgrade is finished.
 const levelState = "feature-level"
-
-// UpgradeOptions say how a node finishes its upgrade from release 0.8.
-type UpgradeOptions struct {
-	// BeforeFinish must durably make release 0.8 refuse the store. It is called before the node records that its upgrade is finished, and at
-	// each later start. After an error, the upgrade stays unfinished. It may be nil.
-	BeforeFinish func() error
-	// Hold keeps all members from finishing by themselves, until Finish is called on one of them.
-	Hold bool
-}
 
 // Upgrade records the feature level that every member has, from level 8 on. A member cannot go back, since the other members refuse its
 // links. The record is durable, so a node that restarts while a member is down keeps the features of that level.
@@ -35,7 +26,7 @@ type UpgradeOptions struct {
 type Upgrade struct {
 	store   Store
 	log     *slog.Logger
-	options UpgradeOptions
+	hold    bool                       // as in Options.HoldUpgrade
 	survey  func() (s survey, ok bool) // false: the node has no ring or no links yet
 	links   func() *peer.Links         // returns nil on a node that no other node can join
 	reached atomic.Uint32
@@ -48,29 +39,47 @@ func (u *Upgrade) record(level wire.FeatureLevel) []byte {
 	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, uint64(id)), uint16(level))
 }
 
-// loadLevel reads the record. A damaged record or a level below 8 counts as absent, and the next handshakes restore it.
+// loadLevel reads the level from the store. A damaged record or a level below 8 counts as absent, and the next handshakes restore it.
+// The level stays valid after a restore, because the restored rows may have its forms.
 func (u *Upgrade) loadLevel() error {
-	level, err := FeatureLevelOf(u.store)
-	if err != nil {
-		return err
-	}
-	u.reached.Store(uint32(level))
-	return u.prepare(level) // a restore puts the record into a new directory
-}
-
-// prepare makes release 0.8 refuse the store, if the level finishes the upgrade.
-func (u *Upgrade) prepare(level wire.FeatureLevel) error {
-	if level < wire.OwnFeatureLevel || u.options.BeforeFinish == nil {
+	if u.store.UpgradeFinished() {
+		u.reached.Store(uint32(wire.OwnFeatureLevel))
 		return nil
 	}
-	return u.options.BeforeFinish()
+	b, err := u.store.LoadState(levelState)
+	if err != nil && !errors.Is(err, object.ErrCorrupt) {
+		return fmt.Errorf("read the feature level of the cluster: %w", err)
+	}
+	if err == nil && len(b) == 8+2 && wire.FeatureLevel(binary.BigEndian.Uint16(b[8:])) >= wire.FeatureLevel8 {
+		u.reached.Store(uint32(wire.FeatureLevel8))
+	}
+	return nil
+}
+
+// saveLevel makes a level durable. The format of the store is the record of the finish, so release 0.8 refuses the store from then on.
+func (u *Upgrade) saveLevel(level wire.FeatureLevel) error {
+	if level == wire.OwnFeatureLevel {
+		return u.store.FinishUpgrade()
+	}
+	if err := u.store.SaveState(levelState, u.record(level)); err != nil {
+		return err
+	}
+	return u.store.Sync()
+}
+
+// forgetLevel lets a store without rows take the level of the cluster that it enters. Its own level could finish that cluster's upgrade.
+func forgetLevel(store Store) error {
+	if err := store.SaveState(levelState, nil); err != nil {
+		return err
+	}
+	return store.ForgetUpgrade()
 }
 
 // StandaloneUpgrade returns the upgrade of a node that has no Membership, because no other node can join it. The node is its only member, so
-// the call finishes the upgrade unless it is held.
-func StandaloneUpgrade(store Store, log *slog.Logger, o UpgradeOptions) (*Upgrade, error) {
+// the call finishes the upgrade unless it is held. hold is as in Options.HoldUpgrade.
+func StandaloneUpgrade(store Store, log *slog.Logger, hold bool) (*Upgrade, error) {
 	self, _, _ := store.Identity()
-	u := &Upgrade{store: store, log: log, options: o, links: func() *peer.Links { return nil }}
+	u := &Upgrade{store: store, log: log, hold: hold, links: func() *peer.Links { return nil }}
 	u.survey = func() (survey, bool) { return survey{u.ownStanding(self)}, true }
 	if err := u.loadLevel(); err != nil {
 		return nil, err
@@ -81,24 +90,6 @@ func StandaloneUpgrade(store Store, log *slog.Logger, o UpgradeOptions) (*Upgrad
 	return u, nil
 }
 
-// FeatureLevelOf returns the level that a node's store records for its cluster. It may be called while the node serves.
-//
-// The record stays valid after a restore, because the restored rows may have the forms of its level.
-func FeatureLevelOf(store Store) (wire.FeatureLevel, error) {
-	b, err := store.LoadState(levelState)
-	if err != nil && !errors.Is(err, object.ErrCorrupt) {
-		return 0, fmt.Errorf("read the feature level of the cluster: %w", err)
-	}
-	if err != nil || len(b) != 8+2 {
-		return 0, nil
-	}
-	level := wire.FeatureLevel(binary.BigEndian.Uint16(b[8:]))
-	if level < wire.FeatureLevel8 {
-		return 0, nil
-	}
-	return min(level, wire.OwnFeatureLevel), nil
-}
-
 // raise stores a higher level, and makes the links refuse older peers before any new message is sent.
 func (u *Upgrade) raise(level wire.FeatureLevel, s survey) error {
 	u.mu.Lock()
@@ -106,13 +97,7 @@ func (u *Upgrade) raise(level wire.FeatureLevel, s survey) error {
 	if level < wire.FeatureLevel8 || level <= u.CommonLevel() {
 		return nil
 	}
-	if err := u.prepare(level); err != nil {
-		return err
-	}
-	if err := u.store.SaveState(levelState, u.record(level)); err != nil {
-		return err
-	}
-	if err := u.store.Sync(); err != nil {
+	if err := u.saveLevel(level); err != nil {
 		return err
 	}
 	if links := u.links(); links != nil {
@@ -177,7 +162,7 @@ func (u *Upgrade) Finish(ctx context.Context) error {
 }
 
 func (u *Upgrade) ownStanding(self object.NodeID) standing {
-	return standing{id: self, member: true, up: true, greeted: true, level: wire.OwnFeatureLevel, required: u.CommonLevel(), holds: u.options.Hold}
+	return standing{id: self, member: true, up: true, greeted: true, level: wire.OwnFeatureLevel, required: u.CommonLevel(), holds: u.hold}
 }
 
 // surveyReleases returns the standing of all members, and of the other nodes that this node has met, such as those that wait for admission.
@@ -188,11 +173,11 @@ func (m *Membership) surveyReleases() (survey, bool) {
 	}
 	s := survey{m.Upgrade.ownStanding(m.self)}
 	add := func(id object.NodeID, member bool) {
-		n := standing{id: id, member: member, up: m.Linked(id), required: links.RequiredBy(id)}
-		n.level, n.greeted = links.FeatureLevel(id)
-		n.holds = links.Holds(id) // after the level, so that it is not older
-		if id != m.self && (member || n.greeted) {
-			s = append(s, n)
+		release, greeted := links.Release(id)
+		if id != m.self && (member || greeted) {
+			s = append(s, standing{
+				id: id, member: member, up: m.Linked(id), greeted: greeted, holds: release.Holds, level: release.Level, required: links.RequiredBy(id),
+			})
 		}
 	}
 	for i := range view.Document.Members {

@@ -34,8 +34,10 @@ func TestStartBesideRefusedMembers(t *testing.T) {
 // levelStore is the store of a node with one saved value.
 type levelStore struct {
 	Store
-	id    object.NodeID
-	saved []byte
+	id       object.NodeID
+	saved    []byte
+	finished bool
+	failure  error // of FinishUpgrade
 }
 
 func (s *levelStore) Identity() (object.NodeID, object.Incarnation, object.Secret) {
@@ -51,47 +53,41 @@ func (s *levelStore) SaveState(_ string, value []byte) error {
 
 func (s *levelStore) Sync() error { return nil }
 
+func (s *levelStore) FinishUpgrade() error {
+	s.finished = s.failure == nil
+	return s.failure
+}
+
+func (s *levelStore) UpgradeFinished() bool { return s.finished }
+
 func TestRecordedLevelAfterARestore(t *testing.T) {
-	for recorded, want := range map[wire.FeatureLevel]wire.FeatureLevel{3: 0, 4: 0, 7: 0, 8: 8, 9: 9, 99: wire.OwnFeatureLevel} {
-		restored := &levelStore{id: 2, saved: (&Upgrade{store: &levelStore{id: 1}}).record(recorded)}
-		var finished bool
-		u := Upgrade{store: restored, options: UpgradeOptions{BeforeFinish: func() error {
-			finished = true
-			return nil
-		}}}
-		err := u.loadLevel()
-		if err != nil || u.CommonLevel() != want || finished != (want == wire.OwnFeatureLevel) {
-			t.Errorf("level %d is loaded as %d, and the store is finished: %t, %v", recorded, u.CommonLevel(), finished, err)
+	for recorded, want := range map[wire.FeatureLevel]wire.FeatureLevel{3: 0, 4: 0, 7: 0, 8: 8} {
+		for _, finished := range []bool{false, true} {
+			u := Upgrade{store: &levelStore{id: 2, saved: (&Upgrade{store: &levelStore{id: 1}}).record(recorded), finished: finished}}
+			if finished {
+				want = wire.OwnFeatureLevel
+			}
+			if err := u.loadLevel(); err != nil || u.CommonLevel() != want {
+				t.Errorf("level %d is loaded as %d, and the store is finished: %t, %v", recorded, u.CommonLevel(), finished, err)
+			}
 		}
 	}
 }
 
 // Release 0.8 must refuse the store before the store has anything that 0.8 cannot read.
-func TestStoreIsFinishedBeforeTheRecord(t *testing.T) {
-	store := &levelStore{id: 1}
-	errDisk := errors.New("the disk has failed")
-	if _, err := StandaloneUpgrade(store, nil, UpgradeOptions{BeforeFinish: func() error { return errDisk }}); !errors.Is(err, errDisk) || store.saved != nil {
-		t.Fatalf("the record is %x after %v", store.saved, err)
-	}
-	u, err := StandaloneUpgrade(store, nil, UpgradeOptions{})
-	if err != nil || u.Unfinished() != nil || store.saved == nil {
-		t.Fatalf("the record is %x after %v", store.saved, err)
-	}
-}
-
 func TestStandaloneNodeHoldsUntilFinish(t *testing.T) {
-	store := &levelStore{id: 1}
-	var refusesOld bool
-	o := UpgradeOptions{Hold: true, BeforeFinish: func() error {
-		refusesOld = true
-		return nil
-	}}
+	store := &levelStore{id: 1, failure: errors.New("the disk has failed")}
+	u, err := StandaloneUpgrade(store, nil, true)
+	if err != nil || !errors.Is(u.Finish(t.Context()), store.failure) || u.Unfinished() == nil {
+		t.Fatalf("the upgrade is finished without the store: %v", err)
+	}
+	store.failure = nil
 	for _, finished := range []bool{false, true} { // the second start is held too
-		u, err := StandaloneUpgrade(store, nil, o)
-		if err != nil || refusesOld != finished || (u.Unfinished() == nil) != finished {
+		u, err := StandaloneUpgrade(store, nil, true)
+		if err != nil || store.finished != finished || (u.Unfinished() == nil) != finished {
 			t.Fatalf("the start has level %d, and waits for %+v: %v", u.CommonLevel(), u.Unfinished(), err)
 		}
-		if err := u.Finish(t.Context()); err != nil || !refusesOld || u.CommonLevel() != wire.OwnFeatureLevel {
+		if err := u.Finish(t.Context()); err != nil || !store.finished || u.CommonLevel() != wire.OwnFeatureLevel {
 			t.Fatalf("the finish has level %d: %v", u.CommonLevel(), err)
 		}
 	}

@@ -122,6 +122,9 @@ func (r *Ring) Running() []*Node {
 func (r *Ring) Join(t testing.TB, name string, o Options) *Node {
 	t.Helper()
 	n := r.newNode(t, name, freePorts(t, 1)[0], o)
+	if o.Dir != "" {
+		n.Dir = o.Dir
+	}
 	n.Options.Flags = append(n.Options.Flags, "--join", gossipAddresses(r.Running()))
 	n.Launch()
 	return n

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/test/harness"
@@ -45,22 +46,37 @@ func wantOutput(t *testing.T, n *harness.Node, command string, texts ...string) 
 	return err
 }
 
+// wantXNACK expects a text in the reply to a command that waits for the finish.
+func wantXNACK(t *testing.T, n *harness.Node, text string) {
+	t.Helper()
+	wantReply(t, n, "+OK", "XGROUP", "CREATE", "jobs", "workers", "0", "MKSTREAM")
+	wantReply(t, n, text, "XNACK", "jobs", "workers", "FAIL", "IDS", "1", "1-1")
+	wantReply(t, n, ":1", "DEL", "jobs")
+}
+
+func wantHeld(t *testing.T, n *harness.Node) {
+	t.Helper()
+	harness.Must(t, wantOutput(t, n, "status --check", isUnfinished, "XNACK", "rondo admin ring finish-upgrade"))
+	wantXNACK(t, n, "refused until")
+}
+
 func wantFinished(t *testing.T, n *harness.Node) {
 	t.Helper()
 	if out, err := n.Run("status", "--check"); err != nil || strings.Contains(string(out), isUnfinished) {
 		t.Errorf("the status after the finish: %v\n%s", err, out)
 	}
-	wantReply(t, n, "NOGROUP", "XNACK", "none", "group", "FAIL", "IDS", "1", "1-1")
+	wantXNACK(t, n, ":0")
 	harness.Must(t, wantOutput(t, n, "admin ring finish-upgrade", wasFinished))
 }
 
 // Three nodes under load run this build, go back to 0.8, and are upgraded again. An operator then finishes the upgrade.
 func TestHeldUpgrade(t *testing.T) {
 	skipIfShort(t)
-	ring, old := startLastRelease(t, 3), harness.LastRelease(t)
+	repository := filepath.Join(t.TempDir(), "repository")
+	ring, old := startLastRelease(t, 3, "--backup.to", repository), harness.LastRelease(t)
 	first, second, third := ring.Nodes[0], ring.Nodes[1], ring.Nodes[2]
 	l := startLoad(t, ring)
-	backups := phaseBackups{load: l, ring: ring, repository: filepath.Join(t.TempDir(), "repository")}
+	backups := phaseBackups{load: l, ring: ring, repository: repository}
 	phase := func(name string) {
 		l.runPhase()
 		l.checkLinearWorks()
@@ -85,14 +101,16 @@ func TestHeldUpgrade(t *testing.T) {
 	l.checkFeed(ring)
 	l.checkFlush(ring)
 	wantReply(t, first, "+OK", "ACL", "SETUSER", "app", "on", ">secret", "+@all", "~*", "rate=1000")
+	wantReply(t, first, "+OK", "CONFIG", "SET", "backup.keep", "2w") // 0.8 knows no weeks
 	phase("held")
 	for _, n := range ring.Nodes {
-		harness.Must(t, wantOutput(t, n, "status --check", isUnfinished, "XNACK", "rondo admin ring finish-upgrade"))
+		wantHeld(t, n)
 	}
 
 	for i, end := range []func(){first.Stop, second.Kill, third.Stop} { // after a kill, 0.8 must replay the log of this build
 		restart(ring.Nodes[i], end, func(n *harness.Node) { startOld(t, n) })
 		wantReply(t, ring.Nodes[i], "+OK", "AUTH", "app", "secret")
+		wantReply(t, ring.Nodes[i], "336h", "CONFIG", "GET", "backup.keep")
 	}
 	l.checkFeed(ring)
 	phase("back")
@@ -112,6 +130,7 @@ func TestHeldUpgrade(t *testing.T) {
 		}
 		first.Start()
 	})
+	wantReply(t, third, "rate=1000", "ACL", "LIST")
 	phase("again")
 	checkSwitch(t, ring, false)
 
@@ -208,7 +227,7 @@ func TestHeldUpgradeOfStandaloneNode(t *testing.T) {
 				n.Stop()
 				startHeld(n)
 				verifyAndWrite()
-				harness.Must(t, wantOutput(t, n, "status --check", isUnfinished, "XNACK", "rondo admin ring finish-upgrade"))
+				wantHeld(t, n)
 				end()
 				startOld(t, n)
 				verifyAndWrite()
@@ -228,6 +247,49 @@ func TestHeldUpgradeOfStandaloneNode(t *testing.T) {
 			verifyAndWrite()
 		})
 	}
+}
+
+// A restore that merges backups or replays writes must not offer the way back for data from after the finish.
+func TestRestoreKeepsTheFinish(t *testing.T) {
+	skipIfShort(t)
+	repository := filepath.Join(t.TempDir(), "repository")
+	held := harness.Options{Flags: []string{holdFlag, "--backup.to", repository}}
+	source := harness.StartRondo(t, held)
+	wantReply(t, source, "+OK", "CONFIG", "SET", "backup.continuous", "yes")
+	harness.Must(t, wantOutput(t, source, "admin backup before"))
+	harness.Must(t, wantOutput(t, source, "admin ring finish-upgrade"))
+	wantReply(t, source, "+OK", "SET", "key", "value")
+	afterFinish := fmt.Sprint(time.Now().UnixMilli())
+	harness.Must(t, wantOutput(t, source, "admin backup after"))
+	for arguments, want := range map[string]func(*testing.T, *harness.Node){
+		"before": wantHeld, "before --reshape": wantHeld, "after": wantFinished, "after --reshape": wantFinished, "before --at " + afterFinish: wantFinished,
+	} {
+		target := harness.StartRondo(t, harness.Options{Flags: []string{holdFlag}})
+		harness.Eventually(t, harness.Patience, "the restore of "+arguments, func() error {
+			<-time.After(200 * time.Millisecond) // each attempt starts a process
+			return wantOutput(t, target, "admin restore --from "+repository+" "+arguments)
+		})
+		want(t, target)
+	}
+	harness.Must(t, wantOutput(t, source, "admin restore before --replace"))
+	wantFinished(t, source)
+}
+
+// An empty directory that has run alone is finished. That must not finish the cluster that it joins.
+func TestJoinDoesNotFinish(t *testing.T) {
+	skipIfShort(t)
+	ring := harness.StartRing(t, 3, harness.Options{Flags: append(patient(), holdFlag)})
+	alone := harness.StartRondo(t, harness.Options{Flags: []string{"--peer", "0.0.0.0:0"}})
+	harness.Must(t, wantOutput(t, alone, "admin ring finish-upgrade", wasFinished))
+	alone.Stop()
+	lost := ring.Nodes[2]
+	lost.Stop()
+	joined := ring.Join(t, "new", harness.Options{Dir: alone.Dir, Flags: append(patient(), "--replace", lost.Clients)})
+	ring.Remove(lost)
+	ring.Admitted(joined)
+	ring.AwaitStable()
+	wantHeld(t, joined)
+	checkSwitch(t, ring, false)
 }
 
 func TestWayBackNamesAllNewSettings(t *testing.T) {

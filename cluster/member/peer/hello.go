@@ -304,20 +304,20 @@ func (k *link) receiveStatus(body []byte) error {
 	return nil
 }
 
-// FeatureLevel returns the highest level that this node and a peer both had when they were last connected. known is false if they
-// have not been connected since this node started.
-func (l *Links) FeatureLevel(id object.NodeID) (level wire.FeatureLevel, known bool) {
-	k := (*l.links.Load())[id]
-	if k == nil || !k.greeted.Load() {
-		return 0, false
-	}
-	return wire.FeatureLevel(k.level.Load()), true
+// Release is what a handshake has shown about a peer's upgrade.
+type Release struct {
+	Level wire.FeatureLevel // the highest level that both nodes have
+	Holds bool              // the peer has Options.HoldsUpgrade
 }
 
-// Holds reports whether a peer had Options.HoldsUpgrade when it was last connected.
-func (l *Links) Holds(id object.NodeID) bool {
-	k := (*l.links.Load())[id]
-	return k != nil && k.holds.Load()
+// Release returns the result of the last handshake with a peer. known is false if there was none since this node started.
+func (l *Links) Release(id object.NodeID) (r Release, known bool) {
+	if k := (*l.links.Load())[id]; k != nil {
+		if last := k.release.Load(); last != nil {
+			return *last, true
+		}
+	}
+	return Release{}, false
 }
 
 // RequiredBy returns the highest level that a peer has required of all nodes.
@@ -403,10 +403,8 @@ func (k *link) raiseRequiredLocked(level wire.FeatureLevel) {
 
 // greetLocked takes in the levels of a successful handshake.
 func (k *link) greetLocked(peer levels) {
-	k.holds.Store(peer.holds) // before the level, which lets the upgrade finish
-	k.level.Store(uint32(peer.level))
 	k.raiseRequiredLocked(peer.required)
-	k.greeted.Store(true)
+	k.release.Store(&Release{Level: peer.level, Holds: peer.holds})
 }
 
 // levelsWith returns the levels for a greeting of this node.

@@ -167,7 +167,7 @@ var ownLevels = levels{level: wire.OwnFeatureLevel}
 // Both sides use the lower of their levels. A later hello may be longer.
 func TestLaterFeatureLevel(t *testing.T) {
 	n, dial := victim(t, Limits{})
-	if _, known := n.links.FeatureLevel(2); known {
+	if _, known := n.links.Release(2); known {
 		t.Fatal("the level is known before a handshake")
 	}
 	_, body, err := wire.Control(appendHello(nil, &hello{lowest: 1, highest: 1, cluster: ours, from: 2, to: 1, inc: 5}))
@@ -188,12 +188,12 @@ func TestLaterFeatureLevel(t *testing.T) {
 
 func wantLevel(t *testing.T, n *node, want wire.FeatureLevel) {
 	t.Helper()
-	level, known := n.links.FeatureLevel(2)
-	for ; !known; level, known = n.links.FeatureLevel(2) {
+	release, known := n.links.Release(2)
+	for ; !known; release, known = n.links.Release(2) {
 		<-time.After(time.Millisecond) // until the link has taken the connection
 	}
-	if level != want {
-		t.Errorf("the link has level %d, want %d", level, want)
+	if release.Level != want {
+		t.Errorf("the link has level %d, want %d", release.Level, want)
 	}
 }
 
@@ -248,7 +248,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 			}
 			select {
 			case line := <-lines:
-				if _, known := n.links.FeatureLevel(2); known || !strings.Contains(line, c.want.Error()) {
+				if _, known := n.links.Release(2); known || !strings.Contains(line, c.want.Error()) {
 					t.Errorf("the peer has a link: %t; the log has %s", known, line)
 				}
 			case <-time.After(hangLimit):
@@ -346,8 +346,9 @@ func TestRequiredLevelInGreetings(t *testing.T) {
 // A peer learns of a hold in the handshake, and of the finish over the same connection.
 func TestHoldAndFinishReachThePeer(t *testing.T) {
 	a, b := pair(t, func(o *Options) { o.HoldsUpgrade = o.Self == 1 })
-	if !b.links.Holds(1) || a.links.Holds(2) {
-		t.Errorf("node 1 holds: %t, node 2 holds: %t", b.links.Holds(1), a.links.Holds(2))
+	first, _ := b.links.Release(1)
+	if second, _ := a.links.Release(2); !first.Holds || second.Holds {
+		t.Errorf("node 1 has %+v, and node 2 has %+v", first, second)
 	}
 	b.take()
 	a.links.RequireLevel(wire.FeatureLevel9)

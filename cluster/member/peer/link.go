@@ -67,10 +67,9 @@ type link struct {
 	heard    atomic.Bool  // the connection in has received something
 	received atomic.Uint64
 	badRows  atomic.Uint64
-	greeted  atomic.Bool   // a handshake with the peer has succeeded
-	level    atomic.Uint32 // the feature level of the last handshake; stored before greeted
+	// release is one value, because an old level without the old hold would finish the upgrade. nil: no handshake has succeeded.
+	release  atomic.Pointer[Release]
 	required atomic.Uint32 // the highest level that the peer has required
-	holds    atomic.Bool   // the peer held the upgrade at the last handshake
 	held     atomic.Int64  // bytes of long messages that are arriving or with the handler
 	unheld   atomic.Uint64 // long messages for which there was no room
 	handled  atomic.Int64  // since when the handler has its present long message; 0: it has none

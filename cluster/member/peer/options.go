@@ -102,7 +102,7 @@ type Options struct {
 	// they have heard, and OnStale is then called. Neither may block or call Links. nil or 0: peers accept any age.
 	Generation func() uint64
 	OnStale    func()
-	// HoldsUpgrade is sent in each handshake. See Links.Holds.
+	// HoldsUpgrade is sent in each handshake. See Links.Release.
 	HoldsUpgrade bool
 
 	// Progress returns a number that changes while the calls of Handler.Receive for a peer advance. It must not block. nil: only the
