@@ -35,6 +35,9 @@ const (
 	TokenHeader = "Rondo-Token"
 )
 
+// WrongPasswordHeader is set in a refusal if the request's password is wrong, or its user is off.
+const WrongPasswordHeader = "Rondo-Wrong-Password"
+
 // ChangeTimeout is how long a node waits for the outcome of a Change.
 const ChangeTimeout = 25 * time.Second
 
@@ -60,6 +63,9 @@ type Client struct {
 	Dir      string // the node's data directory, for its TokenFile; may be empty
 	Trust    Trust
 	Flags    string // the flags with which the user has chosen the node, each after a space; see Suggest
+
+	// PasswordSource is the configuration file whose requirepass is Password. It is empty if the password has another source.
+	PasswordSource string
 
 	// Fallback is a second login, for requests that the node forbids with User and Password. It may be nil.
 	Fallback *url.Userinfo
@@ -193,8 +199,15 @@ func (c Client) sendTo(ctx context.Context, u url.URL, method, path string, body
 	if res.StatusCode == http.StatusUpgradeRequired {
 		return reply{}, &SetupError{fmt.Errorf("--addr %s: this admin port requires TLS. Give the cluster's ca.crt with --cacert, or a node's configuration file with --config", c.Addr)}
 	}
+	if res.Header.Get(WrongPasswordHeader) != "" && c.PasswordSource != "" && cmp.Or(c.User, "default") == "default" {
+		text = fmt.Appendf(nil, outdatedText, c.PasswordSource)
+	}
 	return reply{res.StatusCode, res.Status, text, res.Header.Get(CodeHeader)}, nil
 }
+
+// outdatedText replaces a node's refusal of a file's password, because the node would advise the file.
+const outdatedText = "the requirepass in %s is outdated, or the default user is off: put the present password into that file, " +
+	"or give --password or RONDO_REQUIREPASS. On the node's machine, a command with sudo needs no password"
 
 // token returns the node's present token; empty if this user cannot read it. Each start of the node makes a new token.
 func (c Client) token() string {

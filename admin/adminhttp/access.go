@@ -44,7 +44,10 @@ var (
 	}
 )
 
-var errNoPassword = errors.New("--user needs that user's password: give --password or RONDO_REQUIREPASS")
+var (
+	errNoPassword    = errors.New("--user needs that user's password: give --password or RONDO_REQUIREPASS")
+	errWrongPassword = errors.New("the password is wrong, or the user is off")
+)
 
 // caller is the sender of one request.
 type caller struct {
@@ -109,7 +112,7 @@ func (c caller) explain(refusal string) error {
 	case errors.Is(c.err, login.ErrCertificate):
 		return fmt.Errorf("%w: give --cacert, --cert and --key, or %s", c.err, ownerAdvice)
 	case errors.Is(c.err, resp.ErrWrongPass):
-		return errors.New("the password is wrong, or the user is off; " + refusal)
+		return fmt.Errorf("%w; %s", errWrongPassword, refusal)
 	case errors.Is(c.err, resp.ErrProtected), errors.Is(c.err, login.ErrForeignHost):
 		return errors.New(refusal + ". " + remoteAdvice)
 	}
@@ -176,6 +179,8 @@ func refuse(w http.ResponseWriter, err error) {
 		status = http.StatusTooManyRequests
 	case errors.Is(err, login.ErrStarting):
 		status = http.StatusServiceUnavailable
+	case errors.Is(err, errWrongPassword):
+		w.Header().Set(adminapi.WrongPasswordHeader, "1")
 	}
 	http.Error(w, err.Error(), status)
 }

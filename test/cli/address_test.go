@@ -3,10 +3,13 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/admin/adminapi"
+	"github.com/rondokv/rondo/test/harness"
 )
 
 // No port of these nodes is at its default offset.
@@ -98,6 +101,27 @@ func TestUserInURL(t *testing.T) {
 		_, out, errs := command(t, nil, strings.Fields("admin "+run.args+" --addr redis://"+run.login+"@"+c.Nodes[0].Clients)...)
 		if !strings.Contains(out+errs, run.want) {
 			t.Errorf("%+v:\n%s%s", run, out, errs)
+		}
+	}
+}
+
+// The file has another data directory than the node, as a copy on a workstation has. So the node's token is out of reach.
+func TestOutdatedPasswordInFile(t *testing.T) {
+	t.Parallel()
+	node := startManaged(t, 1, 1, "--requirepass", "new").Nodes[0]
+	file := filepath.Join(t.TempDir(), "rondo.yml")
+	harness.Must(t, os.WriteFile(file, []byte("requirepass: old\ndir: "+t.TempDir()+"\nadmin: "+node.Admin), 0o600))
+	outdated := "the requirepass in " + file + " is outdated"
+	for _, run := range []struct{ args, want string }{
+		{"ring commit --password new", "nothing is staged"},
+		{"ring commit", outdated},
+		{"top --once --json", outdated},
+		{"ring commit --password wrong", "the password is wrong"},
+		{"ring commit --user app", "the password is wrong"},
+	} {
+		_, out, errs := command(t, nil, strings.Fields("admin "+run.args+" --config "+file)...)
+		if said := out + errs; !strings.Contains(said, run.want) || run.want == outdated && strings.Contains(said, "--config") {
+			t.Errorf("%+v:\n%s", run, said)
 		}
 	}
 }

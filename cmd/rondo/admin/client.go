@@ -61,9 +61,19 @@ func (o *adminFlags) bind(cmd *cobra.Command, loss, watch bool) *cobra.Command {
 // client returns a client for the node that the flags name.
 func (o *adminFlags) client() adminapi.Client {
 	c := o.node
-	c.Addr, c.Password = o.addr, cmp.Or(o.password, o.p.Variable("RONDO_REQUIREPASS"), c.Password)
+	c.Addr = o.addr
+	c = withPassword(c, cmp.Or(o.password, o.p.Variable("RONDO_REQUIREPASS")))
 	if o.password != "" {
 		c.Fallback = nil
+	}
+	return c
+}
+
+// withPassword replaces the password of a node's file, unless password is empty.
+func withPassword(c adminapi.Client, password string) adminapi.Client {
+	if password != "" {
+		c.Password = password
+		c.PasswordSource = ""
 	}
 	return c
 }
@@ -166,7 +176,7 @@ func withURLLogin(c adminapi.Client) adminapi.Client {
 	user, password = unescapeIfValid(user), unescapeIfValid(password)
 	switch {
 	case user == "" || user == cmp.Or(c.User, "default"):
-		c.Password = cmp.Or(password, c.Password)
+		c = withPassword(c, password)
 	case c.User == "":
 		c.Fallback = url.UserPassword(user, password)
 	}
@@ -191,7 +201,7 @@ func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
 	if err != nil || port == "0" {
 		return adminapi.Client{}, fmt.Errorf("%s has no fixed admin port: setting admin is %s", cfg.File, admin)
 	}
-	c := adminapi.Client{Addr: net.JoinHostPort(cli.ReachableHost(cfg, host), port), Password: cfg.RequirePass, Dir: cfg.Dir}
+	c := adminapi.Client{Addr: net.JoinHostPort(cli.ReachableHost(cfg, host), port), Password: cfg.RequirePass, PasswordSource: cfg.File, Dir: cfg.Dir}
 	if cfg.TLSCert == "" {
 		return c, nil
 	}
