@@ -42,6 +42,19 @@ func TestForeign(t *testing.T) {
 	}
 }
 
+func TestFilesOfRedisSuggestAnImport(t *testing.T) {
+	for name, want := range map[string]bool{"dump.rdb": true, "appendonly.aof": true, "appendonlydir": true, "thesis.txt": false} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Open(dir, small(Options{}))
+		if !errors.Is(err, ErrForeign) || strings.Contains(err.Error(), "rondo import") != want {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestNewerFormat(t *testing.T) {
 	dir := t.TempDir()
 	if err := mustOpen(t, dir, small(Options{})).Close(); err != nil {
