@@ -79,7 +79,7 @@ var inCluster = []difference{
 	{subject: "Late entries of streams", commands: "xread xrange", page: "docs/streams.md#late-entries",
 		text: "After a failure, an entry can appear below an id that you have read. Use a consumer group if you need every entry."},
 	{subject: "Consumer groups", commands: "xreadgroup", page: "docs/streams.md#in-a-cluster",
-		text: "After a network split, a group can deliver an entry twice, or out of order."},
+		text: "A group delivers a late entry out of order. Below QUORUM, it can deliver an entry twice after a network split."},
 	{subject: "Transactions over several slots", page: "docs/limits.md#transactions",
 		commands: "exec " + scripts + " rename renamenx copy smove lmove blmove rpoplpush brpoplpush sinter sunion sdiff sinterstore sunionstore sdiffstore " +
 			"zunionstore zinterstore bitop pfmerge",
