@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to create the Secrets, and has an example with all features.
+# docs/kubernetes.md explains how to create the Secrets.
 # NAME is the name of the release, with -rondo added unless it contains rondo.
 
 # Replaces NAME. Never change it later: the names of the volumes contain it.
