@@ -47,7 +47,7 @@ func readEnv(env []string) (values map[string]given, strays []stray) {
 			values[name] = given{text, variable}
 		} else if !isServiceLink(variable, text) {
 			s := stray{Ignored{Variable: variable}, text}
-			if meant := Closest(strings.TrimPrefix(variable, envPrefix), known); meant != "" {
+			if meant := Closest(strings.ToUpper(strings.TrimPrefix(variable, envPrefix)), known); meant != "" {
 				s.Meant = envPrefix + meant
 			}
 			strays = append(strays, s)
@@ -96,15 +96,16 @@ var (
 	configName   = regexp.MustCompile(`\.(ya?ml|conf)$`)
 )
 
-// protects returns the setting that s may have been meant to be, if that setting keeps strangers out and has no value from
-// elsewhere. A configuration file may hold a password.
+// protects returns the setting that s may have been meant to be, if that setting keeps strangers out or the way back open, and has no
+// value from elsewhere. A configuration file may hold a password.
 func (s stray) protects(l *Loaded) string {
 	if l.File == "" && configName.MatchString(s.text) {
 		return fileEnv
 	}
 	for _, row := range Settings() {
 		meant := row.Env() == s.Meant || row.Name == "requirepass" && passwordName.MatchString(s.Variable)
-		guards := row.Secret || strings.HasPrefix(row.Name, "tls.") || strings.HasPrefix(row.Name, "peer-tls") || row.Name == "backup.public-keys"
+		guards := row.Secret || strings.HasPrefix(row.Name, "tls.") || strings.HasPrefix(row.Name, "peer-tls") ||
+			row.Name == "backup.public-keys" || row.Name == "upgrade.finish"
 		if !meant || !guards || l.Source(row.Name) != "default" {
 			continue
 		}

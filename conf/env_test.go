@@ -49,6 +49,8 @@ func TestMistypedProtectionIsRefused(t *testing.T) {
 		{"RONDO_USER=[{name: app, password: x}]", "RONDO_USERS", "RONDO_USERS=[{name: a, password: x}]"},
 		{"RONDO_TLS_CLIENTCA=ca.pem", "RONDO_TLS_CLIENT_CA", ""},
 		{"RONDO_GOSIP_KEY=" + strings.Repeat("0f", 32), "RONDO_GOSSIP_KEY", "RONDO_GOSSIP_KEY=" + strings.Repeat("0e", 32)},
+		{"RONDO_UPGRADE_FINSH=manual", "RONDO_UPGRADE_FINISH", "RONDO_UPGRADE_FINISH=auto"},
+		{"RONDO_upgrade_finish=manual", "RONDO_UPGRADE_FINISH", ""},
 		{"RONDO_CONF=/etc/rondo.conf", "RONDO_CONFIG", "RONDO_CONFIG=" + file},
 		{"RONDO_SETTINGS=/etc/rondo.yml", "RONDO_CONFIG", "RONDO_CONFIG=" + file},
 	} {

@@ -103,7 +103,7 @@ func (c Client) Post(ctx context.Context, path string, request any) ([]byte, err
 	defer cancel()
 	r, err := c.send(ctx, http.MethodPost, path, text)
 	if err == nil && r.code == http.StatusNotFound {
-		return nil, fmt.Errorf("--addr %s: %s", c.Addr, strings.TrimSpace(string(r.body)))
+		return nil, c.unknownCommand()
 	}
 	if err == nil && r.code != http.StatusOK {
 		return nil, &replyError{fmt.Errorf("--addr %s: %s", c.Addr, c.Suggest(strings.TrimSpace(string(r.body)))), r.failureCode()}
@@ -203,6 +203,10 @@ func (c Client) sendTo(ctx context.Context, u url.URL, method, path string, body
 		text = fmt.Appendf(nil, outdatedText, c.PasswordSource)
 	}
 	return reply{res.StatusCode, res.Status, text, res.Header.Get(CodeHeader)}, nil
+}
+
+func (c Client) unknownCommand() error {
+	return fmt.Errorf("--addr %s does not know this command: ask a node that runs this release", c.Addr)
 }
 
 // outdatedText replaces a node's refusal of a file's password, because the node would advise the file.
@@ -343,7 +347,7 @@ func (c Client) readWithin(ctx context.Context, timeout time.Duration, path stri
 	case err != nil:
 		return err
 	case r.code == http.StatusNotFound:
-		return fmt.Errorf("--addr %s does not know this command: ask a node that runs this release", c.Addr)
+		return c.unknownCommand()
 	case r.code != http.StatusOK:
 		return fmt.Errorf("%.300s", strings.TrimSpace(string(r.body)))
 	default:

@@ -7,7 +7,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 )
 
-// FinishUpgradePath is where a POST finishes an upgrade that upgrade.finish holds. The reply is a FinishUpgradeReply.
+// FinishUpgradePath is where a POST finishes a manual upgrade. The reply is a FinishUpgradeReply.
 const FinishUpgradePath = "/admin/finish-upgrade"
 
 // FinishUpgradeReply says that the upgrade is finished.
@@ -16,11 +16,11 @@ type FinishUpgradeReply struct {
 	Already bool `json:"already,omitempty"` // it was finished before the request
 }
 
-// Upgrade has the ids of the nodes for which an unfinished upgrade waits.
+// Upgrade is an unfinished upgrade, with the ids of the nodes for which it waits.
 type Upgrade struct {
-	Old     []string `json:"old,omitempty"`     // they run release 0.8
-	Down    []string `json:"down,omitempty"`    // their release is unknown
-	Holding []string `json:"holding,omitempty"` // they have upgrade.finish: manual
+	Old    []string `json:"old,omitempty"`  // they run release 0.8
+	Down   []string `json:"down,omitempty"` // their release is unknown
+	Manual bool     `json:"manual"`         // false: the upgrade finishes by itself
 }
 
 const runFinish = "rondo admin ring finish-upgrade"
@@ -29,41 +29,32 @@ const runFinish = "rondo admin ring finish-upgrade"
 func (p *Ring) UpgradeObstacles() string {
 	var sentences []string
 	if old := p.Upgrade.Old; len(old) > 0 {
-		sentences = append(sentences, "Upgrade or remove "+p.labels(old)+", which still "+english.PluralWord(len(old), "runs", "run")+" 0.8.")
+		sentences = append(sentences, english.PluralWord(len(old), "Node ", "Nodes ")+p.labels(old)+english.PluralWord(len(old), " runs", " run")+" 0.8.")
 	}
 	if down := p.Upgrade.Down; len(down) > 0 {
-		sentences = append(sentences, "Start or remove "+p.labels(down)+", which "+english.PluralWord(len(down), "is", "are")+" down.")
+		sentences = append(sentences, "The finish needs "+p.labels(down)+", which "+english.PluralWord(len(down), "is", "are")+" down.")
 	}
 	return strings.Join(sentences, " ")
 }
 
 // upgrade describes an unfinished upgrade. That is no fault, because a rolling upgrade waits for a healthy ring.
+// The finish cannot be undone, so it is never the next step.
 func (j *judgement) upgrade() {
 	u := j.p.Upgrade
 	if u == nil {
 		return
 	}
-	text, next := "The upgrade is unfinished, so the data can still go back to 0.8.", ""
-	if len(u.Holding) > 0 {
-		text += " upgrade.finish is manual on " + j.p.labels(u.Holding) + "."
-		next = "To give up the way back: " + runFinish
+	j.find(Healthy, strings.TrimSpace("The upgrade is unfinished, so the data can still go back to 0.8. "+j.p.UpgradeObstacles()), "")
+	if u.Manual {
+		j.find(Healthy, "When you no longer need to go back, finish the upgrade with "+runFinish+".", "")
+	} else {
+		j.find(Healthy, "No node has upgrade.finish: manual, so the upgrade finishes by itself when all members run this release.", "")
 	}
-	if obstacles := j.p.UpgradeObstacles(); obstacles != "" {
-		text += " " + obstacles
-		next = ""
-	}
-	j.find(Healthy, text, next)
-	waiting := []string{
-		"overwrites without a disk read", "the newest users in a restore", "backup.keep across a restore", "tiers in buckets with versioning",
-		"short SCAN cursors", "XNACK", "XREADGROUP CLAIM",
-	}
+	j.find(Healthy, "These features wait for the finish: overwrites that do not wait for the disk, XNACK and XREADGROUP CLAIM.", "")
+	j.find(Healthy, "These fixes wait: short SCAN cursors, users and earlier backups after a restore, and tiers in buckets with versioning.", "")
 	if len(j.p.Members) > 1 {
-		waiting = append([]string{
-			"SET at QUORUM at half the cost", "the order of messages, events and stream ids", "exports as snapshots",
-			"all keys for plain clients on the cluster port",
-		}, waiting...)
+		j.find(Healthy, "So do the cheaper SET, exports as snapshots, the order of messages and stream ids, and all keys for plain clients on the cluster port.", "")
 	}
-	j.find(Healthy, "These fixes and features wait for the finish: "+strings.Join(waiting, "; ")+".", "")
 }
 
 // labels names nodes in a sentence.

@@ -7,19 +7,19 @@ import (
 
 func TestUnfinishedUpgradeInStatus(t *testing.T) {
 	for _, c := range []struct {
-		upgrade    Upgrade
-		says, next string
+		upgrade Upgrade
+		says    string
 	}{
-		{Upgrade{Old: []string{"id3", "id2"}}, "Upgrade or remove n2 and n3, which still run 0.8.", ""},
-		{Upgrade{Old: []string{"id3"}, Holding: []string{"id1"}}, "manual on n1. Upgrade or remove n3, which still runs 0.8.", ""},
-		{Upgrade{Down: []string{"id2"}, Holding: []string{"id1"}}, "Start or remove n2, which is down.", ""},
-		{Upgrade{Holding: []string{"id1", "id2"}}, "upgrade.finish is manual on n1 and n2.", runFinish},
+		{Upgrade{Old: []string{"id3", "id2"}}, "Nodes n2 and n3 run 0.8.\nNo node has upgrade.finish: manual"},
+		{Upgrade{Old: []string{"id3"}, Manual: true}, "Node n3 runs 0.8.\nWhen you"},
+		{Upgrade{Down: []string{"id2"}, Manual: true}, "The finish needs n2, which is down."},
+		{Upgrade{Manual: true}, runFinish},
 	} {
 		p := ringOf(3)
 		p.Upgrade = &c.upgrade
 		h := Judge(p)
 		text := strings.Join(h.Reasons, "\n")
-		if !h.Settled() || !strings.Contains(text, c.says) || !strings.Contains(text, "XNACK") || (h.Next == "") != (c.next == "") || !strings.HasSuffix(h.Next, c.next) {
+		if !h.Settled() || !strings.Contains(text, c.says) || !strings.Contains(text, "XNACK") || h.Next != "" {
 			t.Errorf("%+v: %+v", c.upgrade, h)
 		}
 	}

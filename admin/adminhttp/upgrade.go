@@ -28,7 +28,7 @@ func (api *API) postFinishUpgrade(w http.ResponseWriter, r *http.Request) {
 	if waits, refused := errors.AsType[*member.UnfinishedUpgrade](err); refused {
 		p, _ := api.ringFigures(ctx, nil)
 		p.Upgrade = upgradeOf(waits)
-		http.Error(w, "the upgrade is not finished. "+p.UpgradeObstacles(), http.StatusConflict)
+		http.Error(w, "cannot finish the upgrade. "+p.UpgradeObstacles(), http.StatusConflict)
 		return
 	}
 	if err != nil {
@@ -56,5 +56,5 @@ func upgradeOf(waits *member.UnfinishedUpgrade) *adminapi.Upgrade {
 		}
 		return texts
 	}
-	return &adminapi.Upgrade{Old: hexIDs(waits.Old), Down: hexIDs(waits.Down), Holding: hexIDs(waits.Holding)}
+	return &adminapi.Upgrade{Old: hexIDs(waits.Old), Down: hexIDs(waits.Down), Manual: waits.Held}
 }

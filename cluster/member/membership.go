@@ -107,8 +107,8 @@ func New(c *State, o Options) (*Membership, error) {
 	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
-	m.Upgrade = &Upgrade{store: c.store, log: c.Logger, hold: o.HoldUpgrade, survey: m.surveyReleases, links: m.Links}
-	if err := m.Upgrade.loadLevel(); err != nil {
+	m.Upgrade = &Upgrade{store: c.store, log: c.Logger, survey: m.surveyReleases, links: m.Links}
+	if err := m.Upgrade.load(o.HoldUpgrade); err != nil {
 		return nil, err
 	}
 	if err := m.age.load(c.store, o.AcceptDataLoss); err != nil {
@@ -185,7 +185,7 @@ func (m *Membership) link(peers []peer.Peer) {
 func (m *Membership) Connect(o peer.Options) error {
 	o.Handler, o.Guard, o.Progress, o.LaneOf = m, m.guard, m.progress, cluster.LaneOf
 	o.Keys, o.Generation, o.OnStale = m.keys, m.age.announced, m.guard.refuseStale
-	o.HoldsUpgrade = m.o.HoldUpgrade
+	o.HoldsUpgrade = m.Upgrade.held.Load
 	links, err := peer.New(o)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -34,18 +35,22 @@ func (s survey) level() wire.FeatureLevel {
 		}
 		recorded = max(recorded, n.required)
 		agreed = min(agreed, n.level)
-		if n.holds {
-			agreed = min(agreed, wire.FeatureLevel8)
-		}
+	}
+	if s.held() {
+		agreed = min(agreed, wire.FeatureLevel8)
 	}
 	return min(max(agreed, recorded), lowest)
 }
 
+func (s survey) held() bool {
+	return slices.ContainsFunc(s, func(n standing) bool { return n.member && n.holds })
+}
+
 // UnfinishedUpgrade names the nodes for which an upgrade waits.
 type UnfinishedUpgrade struct {
-	Old     []object.NodeID // they ran release 0.8 at their last handshake
-	Down    []object.NodeID // further members, whose release is unknown
-	Holding []object.NodeID // members with Options.HoldUpgrade
+	Old  []object.NodeID // they ran release 0.8 at their last handshake
+	Down []object.NodeID // further members, whose release is unknown
+	Held bool            // only Upgrade.Finish finishes the upgrade
 }
 
 // Error implements error.
@@ -54,16 +59,13 @@ func (w *UnfinishedUpgrade) Error() string {
 }
 
 func (s survey) unfinished() *UnfinishedUpgrade {
-	w := new(UnfinishedUpgrade)
+	w := &UnfinishedUpgrade{Held: s.held()}
 	for _, n := range s {
 		switch {
 		case n.greeted && n.level < wire.OwnFeatureLevel:
 			w.Old = append(w.Old, n.id)
 		case n.member && (!n.up || !n.greeted):
 			w.Down = append(w.Down, n.id)
-		}
-		if n.member && n.holds {
-			w.Holding = append(w.Holding, n.id)
 		}
 	}
 	return w

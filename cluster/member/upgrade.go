@@ -19,6 +19,10 @@ import (
 // levelState is the name in the store of the feature level that all members have reached, until the upgrade is finished.
 const levelState = "feature-level"
 
+// holdState is the name in the store of a byte that says that a member has held the upgrade. Only Finish ends a hold, so the way back
+// outlasts the removal of the setting or of that member.
+const holdState = "upgrade-held"
+
 // Upgrade records the feature level that every member has, from level 8 on. A member cannot go back, since the other members refuse its
 // links. The record is durable, so a node that restarts while a member is down keeps the features of that level.
 //
@@ -26,7 +30,7 @@ const levelState = "feature-level"
 type Upgrade struct {
 	store   Store
 	log     *slog.Logger
-	hold    bool                       // as in Options.HoldUpgrade
+	held    atomic.Bool
 	survey  func() (s survey, ok bool) // false: the node has no ring or no links yet
 	links   func() *peer.Links         // returns nil on a node that no other node can join
 	reached atomic.Uint32
@@ -56,6 +60,30 @@ func (u *Upgrade) loadLevel() error {
 	return nil
 }
 
+// load reads the level and the hold. hold is as in Options.HoldUpgrade.
+func (u *Upgrade) load(hold bool) error {
+	if err := u.loadLevel(); err != nil || u.CommonLevel() == wire.OwnFeatureLevel {
+		return err
+	}
+	stored, err := u.store.LoadState(holdState)
+	u.held.Store(len(stored) > 0 || err != nil) // a needless hold can be ended, but a finish cannot be undone
+	if hold {
+		return u.hold()
+	}
+	return nil
+}
+
+// hold keeps this node, and every member that greets it, from finishing by itself.
+func (u *Upgrade) hold() error {
+	if u.held.Swap(true) {
+		return nil
+	}
+	if err := u.store.SaveState(holdState, []byte{1}); err != nil {
+		return fmt.Errorf("record upgrade.finish: %w", err)
+	}
+	return u.store.Sync()
+}
+
 // saveLevel makes a level durable. The format of the store is the record of the finish, so release 0.8 refuses the store from then on.
 func (u *Upgrade) saveLevel(level wire.FeatureLevel) error {
 	if level == wire.OwnFeatureLevel {
@@ -69,7 +97,7 @@ func (u *Upgrade) saveLevel(level wire.FeatureLevel) error {
 
 // forgetLevel lets a store without rows take the level of the cluster that it enters. Its own level could finish that cluster's upgrade.
 func forgetLevel(store Store) error {
-	if err := store.SaveState(levelState, nil); err != nil {
+	if err := errors.Join(store.SaveState(levelState, nil), store.SaveState(holdState, nil)); err != nil {
 		return err
 	}
 	return store.ForgetUpgrade()
@@ -79,9 +107,9 @@ func forgetLevel(store Store) error {
 // the call finishes the upgrade unless it is held. hold is as in Options.HoldUpgrade.
 func StandaloneUpgrade(store Store, log *slog.Logger, hold bool) (*Upgrade, error) {
 	self, _, _ := store.Identity()
-	u := &Upgrade{store: store, log: log, hold: hold, links: func() *peer.Links { return nil }}
+	u := &Upgrade{store: store, log: log, links: func() *peer.Links { return nil }}
 	u.survey = func() (survey, bool) { return survey{u.ownStanding(self)}, true }
-	if err := u.loadLevel(); err != nil {
+	if err := u.load(hold); err != nil {
 		return nil, err
 	}
 	if err := u.advance(); err != nil {
@@ -103,8 +131,8 @@ func (u *Upgrade) raise(level wire.FeatureLevel, s survey) error {
 	if links := u.links(); links != nil {
 		links.RequireLevel(level)
 	}
-	u.reached.Store(uint32(level))
-	if level == wire.OwnFeatureLevel && len(s) > 1 {
+	before := wire.FeatureLevel(u.reached.Swap(uint32(level)))
+	if level == wire.OwnFeatureLevel && (len(s) > 1 || before == wire.FeatureLevel8) { // a new standalone node has had no upgrade
 		u.log.Info("all members run this release; older nodes can no longer join", "feature_level", int(level))
 	}
 	return nil
@@ -121,6 +149,11 @@ func (u *Upgrade) advance() error {
 	s, ok := u.survey()
 	if !ok {
 		return nil
+	}
+	if s.held() {
+		if err := u.hold(); err != nil {
+			return err
+		}
 	}
 	return u.raise(s.level(), s)
 }
@@ -162,7 +195,7 @@ func (u *Upgrade) Finish(ctx context.Context) error {
 }
 
 func (u *Upgrade) ownStanding(self object.NodeID) standing {
-	return standing{id: self, member: true, up: true, greeted: true, level: wire.OwnFeatureLevel, required: u.CommonLevel(), holds: u.hold}
+	return standing{id: self, member: true, up: true, greeted: true, level: wire.OwnFeatureLevel, required: u.CommonLevel(), holds: u.held.Load()}
 }
 
 // surveyReleases returns the standing of all members, and of the other nodes that this node has met, such as those that wait for admission.

@@ -31,23 +31,30 @@ func TestStartBesideRefusedMembers(t *testing.T) {
 	}
 }
 
-// levelStore is the store of a node with one saved value.
+// levelStore is the store of a node with its level and its hold.
 type levelStore struct {
 	Store
-	id       object.NodeID
-	saved    []byte
-	finished bool
-	failure  error // of FinishUpgrade
+	id          object.NodeID
+	saved, hold []byte
+	finished    bool
+	failure     error // of FinishUpgrade
 }
 
 func (s *levelStore) Identity() (object.NodeID, object.Incarnation, object.Secret) {
 	return s.id, 1, object.Secret{}
 }
 
-func (s *levelStore) LoadState(string) ([]byte, error) { return s.saved, nil }
+func (s *levelStore) state(name string) *[]byte {
+	if name == holdState {
+		return &s.hold
+	}
+	return &s.saved
+}
 
-func (s *levelStore) SaveState(_ string, value []byte) error {
-	s.saved = value
+func (s *levelStore) LoadState(name string) ([]byte, error) { return *s.state(name), nil }
+
+func (s *levelStore) SaveState(name string, value []byte) error {
+	*s.state(name) = value
 	return nil
 }
 
@@ -82,8 +89,8 @@ func TestStandaloneNodeHoldsUntilFinish(t *testing.T) {
 		t.Fatalf("the upgrade is finished without the store: %v", err)
 	}
 	store.failure = nil
-	for _, finished := range []bool{false, true} { // the second start is held too
-		u, err := StandaloneUpgrade(store, nil, true)
+	for _, finished := range []bool{false, true} {
+		u, err := StandaloneUpgrade(store, slog.New(slog.DiscardHandler), false) // the hold outlasts the setting
 		if err != nil || store.finished != finished || (u.Unfinished() == nil) != finished {
 			t.Fatalf("the start has level %d, and waits for %+v: %v", u.CommonLevel(), u.Unfinished(), err)
 		}

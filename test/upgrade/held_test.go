@@ -93,7 +93,10 @@ func TestHeldUpgrade(t *testing.T) {
 
 	restart(first, first.Stop, startHeld)
 	phase("mixed")
-	if wantOutput(t, first, "admin ring finish-upgrade", "which still run 0.8") == nil {
+	if err := runTool(t, first.Options.Binary, "admin", "ring", "finish-upgrade", "--addr", second.Admin); !strings.Contains(fmt.Sprint(err), "this release") {
+		t.Errorf("a node of 0.8 refuses the finish with: %v", err)
+	}
+	if wantOutput(t, first, "admin ring finish-upgrade", "run 0.8") == nil {
 		t.Fatal("the upgrade was finished beside members of 0.8")
 	}
 	restart(second, second.Stop, startHeld)
@@ -115,7 +118,7 @@ func TestHeldUpgrade(t *testing.T) {
 	l.checkFeed(ring)
 	phase("back")
 
-	// One member with the setting holds the whole cluster, also while that member is down.
+	// The nodes remember the hold, and no node finishes while a member is down.
 	restart(first, first.Stop, startHeld)
 	l.upgrade(ring, second, 1)
 	l.upgrade(ring, third, 1)
@@ -275,10 +278,15 @@ func TestRestoreKeepsTheFinish(t *testing.T) {
 	wantFinished(t, source)
 }
 
-// An empty directory that has run alone is finished. That must not finish the cluster that it joins.
+// The only member with the setting is replaced, by an empty directory that has run alone and so is finished. The cluster stays held.
 func TestJoinDoesNotFinish(t *testing.T) {
 	skipIfShort(t)
-	ring := harness.StartRing(t, 3, harness.Options{Flags: append(patient(), holdFlag)})
+	ring := harness.StartRing(t, 3, harness.Options{Flags: patient(), FlagsOf: func(number int) []string {
+		return map[int][]string{3: {holdFlag}}[number]
+	}})
+	for _, n := range ring.Nodes {
+		wantHeld(t, n)
+	}
 	alone := harness.StartRondo(t, harness.Options{Flags: []string{"--peer", "0.0.0.0:0"}})
 	harness.Must(t, wantOutput(t, alone, "admin ring finish-upgrade", wasFinished))
 	alone.Stop()

@@ -102,7 +102,7 @@ var (
 type levels struct {
 	level    wire.FeatureLevel // of the sender in a hello, and of both sides in a welcome
 	required wire.FeatureLevel // that the sender has passed to RequireLevel
-	holds    bool              // the sender has Options.HoldsUpgrade
+	holds    bool              // the sender's Options.HoldsUpgrade
 }
 
 // flagHolds is levels.holds in the last byte of a greeting.
@@ -307,7 +307,7 @@ func (k *link) receiveStatus(body []byte) error {
 // Release is what a handshake has shown about a peer's upgrade.
 type Release struct {
 	Level wire.FeatureLevel // the highest level that both nodes have
-	Holds bool              // the peer has Options.HoldsUpgrade
+	Holds bool              // the peer's Options.HoldsUpgrade
 }
 
 // Release returns the result of the last handshake with a peer. known is false if there was none since this node started.
@@ -409,7 +409,7 @@ func (k *link) greetLocked(peer levels) {
 
 // levelsWith returns the levels for a greeting of this node.
 func (l *Links) levelsWith(level wire.FeatureLevel) levels {
-	return levels{level: level, required: l.required(), holds: l.holdsUpgrade}
+	return levels{level: level, required: l.required(), holds: l.holdsUpgrade != nil && l.holdsUpgrade()}
 }
 
 func (l *Links) outdated(level wire.FeatureLevel) bool {

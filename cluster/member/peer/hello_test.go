@@ -345,7 +345,7 @@ func TestRequiredLevelInGreetings(t *testing.T) {
 
 // A peer learns of a hold in the handshake, and of the finish over the same connection.
 func TestHoldAndFinishReachThePeer(t *testing.T) {
-	a, b := pair(t, func(o *Options) { o.HoldsUpgrade = o.Self == 1 })
+	a, b := pair(t, func(o *Options) { o.HoldsUpgrade = func() bool { return o.Self == 1 } })
 	first, _ := b.links.Release(1)
 	if second, _ := a.links.Release(2); !first.Holds || second.Holds {
 		t.Errorf("node 1 has %+v, and node 2 has %+v", first, second)

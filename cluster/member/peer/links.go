@@ -35,7 +35,7 @@ type Links struct {
 	keys      [][]byte
 	passwords string // for claim.passwords
 
-	holdsUpgrade bool // as in Options
+	holdsUpgrade func() bool // as in Options
 	demand       func() Demand
 	generations  func() uint64 // may be nil
 	onStale      func()        // may be nil

@@ -102,8 +102,8 @@ type Options struct {
 	// they have heard, and OnStale is then called. Neither may block or call Links. nil or 0: peers accept any age.
 	Generation func() uint64
 	OnStale    func()
-	// HoldsUpgrade is sent in each handshake. See Links.Release.
-	HoldsUpgrade bool
+	// HoldsUpgrade is called in each handshake, and must not block. See Links.Release. nil: false.
+	HoldsUpgrade func() bool
 
 	// Progress returns a number that changes while the calls of Handler.Receive for a peer advance. It must not block. nil: only the
 	// end of a call is progress.

@@ -10,8 +10,8 @@ import (
 func newFinishUpgrade(p cli.Process) *cobra.Command {
 	o := &adminFlags{p: p}
 	cmd := &cobra.Command{
-		Use: "finish-upgrade", Short: "Finish an upgrade that upgrade.finish holds, and give up the way back", Args: cobra.NoArgs,
-		Long: `Finish an upgrade that the setting upgrade.finish holds, on all nodes or on a standalone
+		Use: "finish-upgrade", Short: "Finish a manual upgrade, after which no node can go back", Args: cobra.NoArgs,
+		Long: `Finish an upgrade with upgrade.finish: manual, on all nodes or on a standalone
 node. All members must be up, and run this release. Afterwards, release 0.8 refuses
 the data and new backups. rondo status lists what waits for the finish.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
