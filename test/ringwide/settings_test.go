@@ -82,13 +82,13 @@ func TestRepairsBeginWithoutRestart(t *testing.T) {
 }
 
 // join starts a node, has the ring admit it, and waits until it serves.
-func join(t *testing.T, ring *harness.Ring, o harness.Options) *harness.Node {
+func join(t *testing.T, ring *harness.Ring, o harness.Options, adminFlags ...string) *harness.Node {
 	t.Helper()
 	n := ring.Join(t, "late", o)
 	await(t, "the ring has admitted the new node", func() bool {
-		_, err := ring.Nodes[0].Run("admin", "ring", "plan")
+		_, err := ring.Nodes[0].Run(append([]string{"admin", "ring", "plan"}, adminFlags...)...)
 		if err == nil {
-			_, err = ring.Nodes[0].Run("admin", "ring", "commit")
+			_, err = ring.Nodes[0].Run(append([]string{"admin", "ring", "commit"}, adminFlags...)...)
 		}
 		return err == nil
 	})

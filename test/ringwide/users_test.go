@@ -86,8 +86,8 @@ func TestUsers(t *testing.T) {
 		checkAccess(t, n)
 	}
 
-	t.Log("a node without a password joins")
-	checkAccess(t, join(t, ring, patient("--users", fileUsers)))
+	t.Log("a node joins whose file still has a removed user")
+	checkAccess(t, join(t, ring, patient("--users", fileUsers, "--requirepass", password), "--password", password))
 
 	t.Log("without a majority users can only be deleted")
 	admin = harness.Dial(t, first.Clients)
@@ -107,7 +107,7 @@ func TestUsers(t *testing.T) {
 	t.Log("a node that restarts without a majority waits, and then uses its stored users")
 	first.Kill()
 	first.Start()
-	checkAccess(t, first)
+	want(t, checkLogins(t, first), "-UNAVAILABLE", "CONFIG", "GET", "maxmemory")
 	if first.Logged("no majority of the nodes is reachable") == 0 {
 		t.Error("the node has not logged that its users may be out of date")
 	}
@@ -139,6 +139,12 @@ func tryLogin(n *harness.Node, credentials []string) string {
 // checkAccess expects the users and settings that the tests leave behind.
 func checkAccess(t *testing.T, n *harness.Node) {
 	t.Helper()
+	want(t, checkLogins(t, n), "3221225472", "CONFIG", "GET", "maxmemory")
+}
+
+// checkLogins returns a connection of the default user.
+func checkLogins(t *testing.T, n *harness.Node) *harness.Conn {
+	t.Helper()
 	c := harness.Dial(t, n.Forward)
 	want(t, c, "-NOAUTH", "PING")
 	want(t, c, "-WRONGPASS", "AUTH", "made", "made-secret")
@@ -146,7 +152,7 @@ func checkAccess(t *testing.T, n *harness.Node) {
 	want(t, c, "-WRONGPASS", "AUTH", "old")
 	want(t, c, "+OK", "AUTH", "kept", "kept-secret")
 	want(t, c, "+OK", "AUTH", password)
-	want(t, c, "3221225472", "CONFIG", "GET", "maxmemory")
+	return c
 }
 
 func TestChangedFileReplacesCommand(t *testing.T) {
@@ -222,7 +228,7 @@ func TestStandaloneNode(t *testing.T) {
 	}
 
 	t.Log("a backup is restored")
-	if _, err := n.Run("admin", "backup", "one"); err != nil {
+	if _, err := n.Run("admin", "backup", "one", "--password", password); err != nil {
 		t.Fatal(err)
 	}
 	n.Stop()
