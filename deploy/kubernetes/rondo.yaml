@@ -388,4 +388,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: a82ed147517147d4
+# Checksum: 8c73e69f4b9d6e4b
