@@ -122,9 +122,11 @@
     HGETEX K EX 90000 FIELDS 1 e013 => ["13"] ; HSETEX K EX 90000 FIELDS 1 e013 13 => :1 ; HLEN K => all
 
 # Each command takes 20 ms, so the field "brief" expires before the next command.
+# Another field has an expiry already, so a restarted node has to read the expiries.
 - name: hash with an expired field
   histories: [grown]
   add: HSET K $name $value
+  finish: HEXPIRE K 90000 FIELDS 1 e013
   lines: |
     HSETEX K PX 10 FIELDS 1 brief 1 => :1 ; HGET K brief => nil ; HSET K e007 7 => :0 ; EXISTS K => :1 ; HLEN K => all
 
