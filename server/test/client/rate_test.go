@@ -116,11 +116,15 @@ func TestEndOfAWaitForTheRate(t *testing.T) {
 			began := time.Now()
 			admin.Pipelined(c.admin)
 			for _, w := range waiting {
-				if c.replies == "" {
-					w.WantEnd()
-				} else {
+				if c.replies != "" {
 					w.Next(c.replies)
+					continue
 				}
+				// A deleted user loses its rights first and its connections next, so the command may be refused in between.
+				if v, err := w.Read(); err == nil && (name != "user deleted" || !strings.HasPrefix(servertest.Show(v), "-NOPERM")) {
+					t.Errorf("got %s, want the end of the connection", servertest.Show(v))
+				}
+				w.WantEnd()
 			}
 			synctest.Wait()
 			if open := len(r.Clients()); c.replies == "" && open != 1 {
