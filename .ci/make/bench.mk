@@ -71,4 +71,4 @@ page-node-death: $(RONDO)-bench ## the block on the death of a node
 page-steady: $(RONDO)-bench tools-kvrocks ## the block on latency at a fixed rate (root)
 	$(BENCH) steady --run node --scale 0.5 --memory 320mb --idle-limit 15s --duration 10s $(TO_PAGE)
 page-cloud: $(RONDO)-bench tools-kvrocks ## the block on a cloud disk (root)
-	$(BENCH) steady --run cloud --scale 0.5 --idle-limit 30s --duration 20s $(TO_PAGE)
+	$(BENCH) steady --run cloud --scale 0.5 --idle-limit 15s --duration 12s $(TO_PAGE)
