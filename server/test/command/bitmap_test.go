@@ -38,7 +38,10 @@ func TestLargeBitmapsAgainstRedis(t *testing.T) { comparePagesWithRedis(t, bitma
 
 func TestCountsOfBitsSendNoPages(t *testing.T) {
 	onStringCluster(t, 3, func(t *testing.T, s *stringCluster) {
-		s.clients[0].Do("AT", "ALL", "SETRANGE", "k", "0", strings.Repeat("\xff", 3*largeStringLen))
+		for _, c := range s.clients {
+			c.Want("OK", "CONSISTENCY", "WRITE", "ALL") // a read that overtakes a write repairs the replica, and sends pages for that
+		}
+		s.clients[0].Do("SETRANGE", "k", "0", strings.Repeat("\xff", 3*largeStringLen))
 		var sent atomic.Int64 // with the replies that lend keys
 		s.Lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
 			sent.Add(int64(len(peerwire.AppendFrame(nil, m))))
