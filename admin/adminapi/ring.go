@@ -209,6 +209,16 @@ func (p *Ring) Label(id string) string {
 	return all[i].Name
 }
 
+// labels names nodes in a sentence.
+func (p *Ring) labels(ids []string) string {
+	var names []string
+	for _, id := range ids {
+		names = append(names, p.Label(id))
+	}
+	slices.Sort(names)
+	return enumerate(names)
+}
+
 // ETASeconds returns the remaining time; -1: not known.
 func ETASeconds(m maintain.Moves) float64 {
 	if m.ETA < 0 {

@@ -1,7 +1,6 @@
 package adminapi
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -55,14 +54,4 @@ func (j *judgement) upgrade() {
 	if len(j.p.Members) > 1 {
 		j.find(Healthy, "So do the cheaper SET, exports as snapshots, the order of messages and stream ids, and all keys for plain clients on the cluster port.", "")
 	}
-}
-
-// labels names nodes in a sentence.
-func (p *Ring) labels(ids []string) string {
-	var names []string
-	for _, id := range ids {
-		names = append(names, p.Label(id))
-	}
-	slices.Sort(names)
-	return enumerate(names)
 }
