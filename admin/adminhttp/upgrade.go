@@ -2,7 +2,6 @@ package adminhttp
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -24,18 +23,16 @@ func (api *API) postFinishUpgrade(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), followTimeout)
 	defer cancel()
 	reply := adminapi.FinishUpgradeReply{OK: true, Already: upgrade.Unfinished() == nil}
-	err := upgrade.Finish(ctx)
-	if waits, refused := errors.AsType[*member.UnfinishedUpgrade](err); refused {
-		p, _ := api.ringFigures(ctx, nil)
-		p.Upgrade = upgradeOf(waits)
-		http.Error(w, "cannot finish the upgrade. "+p.UpgradeObstacles(), http.StatusConflict)
-		return
-	}
-	if err != nil {
+	switch obstacles, err := upgrade.Finish(ctx); {
+	case err != nil:
 		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
+	case obstacles != nil:
+		p, _ := api.ringFigures(ctx, nil)
+		p.Upgrade = upgradeOf(obstacles)
+		http.Error(w, "cannot finish the upgrade. "+p.UpgradeObstacles(), http.StatusConflict)
+	default:
+		writeJSON(w, reply)
 	}
-	writeJSON(w, reply)
 }
 
 // unfinishedUpgrade returns adminapi.Ring.Upgrade.

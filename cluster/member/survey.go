@@ -1,7 +1,6 @@
 package member
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -51,11 +50,6 @@ type UnfinishedUpgrade struct {
 	Old  []object.NodeID // they ran release 0.8 at their last handshake
 	Down []object.NodeID // further members, whose release is unknown
 	Held bool            // only Upgrade.Finish finishes the upgrade
-}
-
-// Error implements error.
-func (w *UnfinishedUpgrade) Error() string {
-	return fmt.Sprintf("the upgrade cannot finish: %d nodes run release 0.8, and %d are down", len(w.Old), len(w.Down))
 }
 
 func (s survey) unfinished() *UnfinishedUpgrade {

@@ -174,24 +174,24 @@ func (u *Upgrade) Unfinished() *UnfinishedUpgrade {
 	return s.unfinished()
 }
 
-// Finish finishes the upgrade although members hold it. It returns an *UnfinishedUpgrade unless all nodes are up with this release,
+// Finish finishes the upgrade although members hold it. Unless all nodes are up with this release, it only returns the obstacles,
 // because a member that is down may have gone back. Otherwise it waits until the members that are up have followed, or ctx ends.
-func (u *Upgrade) Finish(ctx context.Context) error {
+func (u *Upgrade) Finish(ctx context.Context) (obstacles *UnfinishedUpgrade, err error) {
 	s, ok := u.survey()
 	if !ok {
-		return errors.New("this node has no ring yet")
+		return nil, errors.New("this node has no ring yet")
 	}
-	if waits := u.Unfinished(); waits != nil && len(waits.Old)+len(waits.Down) > 0 {
-		return waits
+	if waits := s.unfinished(); u.CommonLevel() < wire.OwnFeatureLevel && len(waits.Old)+len(waits.Down) > 0 {
+		return waits, nil
 	}
 	if err := u.raise(wire.OwnFeatureLevel, s); err != nil {
-		return fmt.Errorf("record the end of the upgrade: %w", err)
+		return nil, fmt.Errorf("record the end of the upgrade: %w", err)
 	}
 	poll(ctx, func() bool {
 		s, _ = u.survey()
 		return !slices.ContainsFunc(s, func(n standing) bool { return n.member && n.up && n.required < wire.OwnFeatureLevel })
 	})
-	return nil
+	return nil, nil
 }
 
 func (u *Upgrade) ownStanding(self object.NodeID) standing {

@@ -85,7 +85,10 @@ func TestRecordedLevelAfterARestore(t *testing.T) {
 func TestStandaloneNodeHoldsUntilFinish(t *testing.T) {
 	store := &levelStore{id: 1, failure: errors.New("the disk has failed")}
 	u, err := StandaloneUpgrade(store, nil, true)
-	if err != nil || !errors.Is(u.Finish(t.Context()), store.failure) || u.Unfinished() == nil {
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := u.Finish(t.Context()); !errors.Is(err, store.failure) || u.Unfinished() == nil {
 		t.Fatalf("the upgrade is finished without the store: %v", err)
 	}
 	store.failure = nil
@@ -94,7 +97,7 @@ func TestStandaloneNodeHoldsUntilFinish(t *testing.T) {
 		if err != nil || store.finished != finished || (u.Unfinished() == nil) != finished {
 			t.Fatalf("the start has level %d, and waits for %+v: %v", u.CommonLevel(), u.Unfinished(), err)
 		}
-		if err := u.Finish(t.Context()); err != nil || !store.finished || u.CommonLevel() != wire.OwnFeatureLevel {
+		if _, err := u.Finish(t.Context()); err != nil || !store.finished || u.CommonLevel() != wire.OwnFeatureLevel {
 			t.Fatalf("the finish has level %d: %v", u.CommonLevel(), err)
 		}
 	}
@@ -134,8 +137,8 @@ func TestWhatAnUpgradeWaitsFor(t *testing.T) {
 		}
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		if err := u.Finish(ended); (err == nil) != c.mayFinish || (u.Unfinished() == nil) != c.mayFinish {
-			t.Errorf("%s: Finish returns %v, and leaves %+v", name, err, u.Unfinished())
+		if obstacles, err := u.Finish(ended); err != nil || (obstacles == nil) != c.mayFinish || (u.Unfinished() == nil) != c.mayFinish {
+			t.Errorf("%s: Finish returns %+v, %v, and leaves %+v", name, obstacles, err, u.Unfinished())
 		}
 	}
 }
