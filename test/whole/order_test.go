@@ -158,11 +158,9 @@ func writeDuringPauses(c *whole.Cluster, write func(*whole.Client) ledger.Outcom
 
 // TestPausesKeepTheOrderOfEvents checks that each subscriber and the feed get each write of a key once, and in the order of the writes.
 func TestPausesKeepTheOrderOfEvents(t *testing.T) {
+	skipIfShort(t)
 	for seed, nodes := range []int{3, 3, 5} {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			if seed > 0 {
-				skipIfShort(t)
-			}
 			options := orderOptions(nodes)
 			options.Seed = uint64(seed)
 			whole.Run(t, options, pausesKeepTheOrder)
@@ -227,6 +225,7 @@ func TestEventsOfAHealthyClusterDoNotWait(t *testing.T) {
 
 // TestPausesKeepTheOrderOfOverwritesAndExpiry checks the writes whose replies show no order. The stamps in the feed give the order instead.
 func TestPausesKeepTheOrderOfOverwritesAndExpiry(t *testing.T) {
+	skipIfShort(t)
 	whole.Run(t, orderOptions(3), func(c *whole.Cluster) {
 		var subscribers []*witness
 		for _, m := range c.Nodes() {
