@@ -265,6 +265,10 @@ func clusterSettings() []Setting {
 			Doc:   "Who finishes an [upgrade](upgrade.md), which ends the way back. `auto`: the cluster, after its last node. `manual`, on any member: `rondo admin ring finish-upgrade`.",
 			codec: enum(func(c *Config) *UpgradeFinish { return &c.UpgradeFinish }, UpgradeFinishAuto, UpgradeFinishManual),
 		}, {
+			Name: "upgrade.accept", Group: groupCluster,
+			Doc:   "Accepts the [upgrade](upgrade.md#accept-the-upgrade) to this release, which cannot be undone. Needed only with `upgrade.finish: manual`, or an unfinished manual upgrade.",
+			codec: enum(func(c *Config) *UpgradeAccept { return &c.UpgradeAccept }, UpgradeAcceptNone, UpgradeAcceptThis),
+		}, {
 			Name: "transfer.rate", Group: groupCluster, Unit: "bytes", Runtime: true, Ring: true,
 			Doc:   "Limit in bytes a second on each node's moves, repairs and hints together.",
 			codec: size(64*1024, 64*gb, func(c *Config) *int64 { return &c.TransferRate }).orWord(Off, 0, func(c *Config) *int64 { return &c.TransferRate }),

@@ -55,16 +55,6 @@ const (
 	RebalanceManual Rebalance = "manual"
 )
 
-// UpgradeFinish says who finishes an upgrade, after which no node can go back to the earlier release.
-type UpgradeFinish string
-
-const (
-	// UpgradeFinishAuto lets the nodes finish as soon as all members run this release.
-	UpgradeFinishAuto UpgradeFinish = "auto"
-	// UpgradeFinishManual holds the upgrade of the whole cluster until rondo admin ring finish-upgrade.
-	UpgradeFinishManual UpgradeFinish = "manual"
-)
-
 // LogFormat is how log lines are written.
 type LogFormat string
 
@@ -118,6 +108,7 @@ type Config struct {
 	Replace       string // the lost member whose partitions this node takes over
 	Rebalance     Rebalance
 	UpgradeFinish UpgradeFinish
+	UpgradeAccept UpgradeAccept
 	TransferRate  int64 // bytes a second that moving partitions may take; 0 no bound
 	ClusterName   string
 	Replicas      int    // configured N; a ring of one keeps one copy
@@ -272,6 +263,7 @@ func Default() Config {
 		Sentinel:                Off,
 		Rebalance:               RebalanceAuto,
 		UpgradeFinish:           UpgradeFinishAuto,
+		UpgradeAccept:           UpgradeAcceptNone,
 		PipelineOrder:           PipelineOrderStrict,
 		TransferRate:            64 * mb,
 		ClusterName:             "rondo",
