@@ -1,6 +1,7 @@
 // Package lint checks the house rules that no common linter knows: imports run
 // downwards, pure packages stay pure, there is no hidden global state, some
 // fields have owners, each package has a comment, and links lead somewhere.
+// New lines, also of tests and of other modules, must not be dense statements.
 // The rules on imports of libraries are in .golangci.yml.
 //
 // Rules says what holds for a tree, and Rondo returns ours. The package's test

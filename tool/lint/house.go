@@ -1,5 +1,8 @@
 package lint
 
+// statementsSince is the commit whose lines are excused from the rules on dense statements.
+const statementsSince = "67accb8a"
+
 // Rondo returns the rules of this repository.
 func Rondo() Rules {
 	return Rules{
