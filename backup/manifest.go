@@ -30,13 +30,8 @@ const (
 //	4 to 6  they may have the forms of the feature level with that number
 //	7       of feature level 7 or 8: releases 0.7 and 0.8 both write this version
 //	8       of feature level 9, since the store has format 16
-const (
-	manifestVersion     = 8
-	manifestVersionOf08 = 7 // written until the upgrade is finished, so that 0.8 can restore the backup
-)
-
-// AfterUpgrade reports whether the backup was taken after the end of the upgrade, so that release 0.8 must not open its rows.
-func (m *Manifest) AfterUpgrade() bool { return m.Version > manifestVersionOf08 }
+//	9       of store format 17
+const manifestVersion = 9
 
 // Manifest says what a backup is of.
 type Manifest struct {

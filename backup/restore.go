@@ -45,8 +45,6 @@ type Restoring struct {
 	Later *catalog.Snapshot
 	// Adopt completes the catalog of the restored store, and returns more warnings; it may be nil. It gets Later.
 	Adopt func(s *engine.Store, later *catalog.Snapshot) (warnings []string, err error)
-	// Finished gives the restored store a finished upgrade, even if the backup is from before the finish.
-	Finished bool
 	// Progress is told how many bytes of all are in place.
 	Progress func(done, all int64)
 }
@@ -136,7 +134,6 @@ func (r *Restoring) adopt(out *Restored, o engine.Options) error {
 	o.RowCacheBytes, o.BlockCacheBytes, o.DiskReserve = -1, 8<<20, -1
 	m := out.Manifest
 	a := engine.Adoption{Node: out.Node, Secret: m.Secret, Ceiling: m.Ceiling, Change: func(s *engine.Store) error { return r.change(s, out) }}
-	a.Finished = m.AfterUpgrade() || r.Finished
 	return engine.Adopt(r.Dir, a, o)
 }
 

@@ -106,10 +106,7 @@ func (t *Taking) take(ctx context.Context, store *engine.Store, copied func(*fou
 		return nil, err
 	}
 	copied(ring)
-	m.Version = manifestVersionOf08
-	if store.UpgradeFinished() { // asked after the copy, because the upgrade may have finished meanwhile
-		m.Version = manifestVersion
-	}
+	m.Version = manifestVersion
 	known := new(checksums)
 	if t.Staged {
 		known = readChecksums(t.Dir, m.Node)

@@ -50,27 +50,19 @@ func TestOnlyUnchangedTablesAreNotReadAgain(t *testing.T) {
 	want("a damaged file", 2, 11)
 }
 
-// Release 0.8 restores a manifest of version 7, and refuses a later version.
+// An earlier release refuses a manifest of a later version, and so never opens rows of a later format.
 func TestManifestVersionFollowsTheStoreFormat(t *testing.T) {
-	if upgrade.Latest != 16 {
+	if upgrade.Latest > 17 {
 		t.Fatal("a new store format needs a new manifestVersion")
 	}
 	dir := t.TempDir()
 	s := open(t, dir)
 	defer func() { _ = s.Close() }()
-	expect := func(name string, version int) {
-		t.Helper()
-		taking := Taking{Name: name, Dir: dir, Progress: none}
-		if _, err := taking.Take(t.Context(), s, func(*founding.Document) {}); err != nil {
-			t.Fatal(err)
-		}
-		if m, err := Read(Where(dir, name)); err != nil || m.Version != version {
-			t.Errorf("%s: %+v, %v; want version %d", name, m, err, version)
-		}
-	}
-	expect("unfinished", 7)
-	if err := s.FinishUpgrade(); err != nil {
+	taking := Taking{Name: "now", Dir: dir, Progress: none}
+	if _, err := taking.Take(t.Context(), s, func(*founding.Document) {}); err != nil {
 		t.Fatal(err)
 	}
-	expect("finished", 8)
+	if m, err := Read(Where(dir, "now")); err != nil || m.Version != 9 {
+		t.Errorf("%+v, %v; want version 9", m, err)
+	}
 }

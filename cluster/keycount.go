@@ -33,7 +33,7 @@ func openCounter(n *Node, o *Options) *keycount.Counter {
 	return keycount.Open(keycount.Options{
 		View: n.view, Store: n.store, Left: n.left, Logger: n.log, Partition: func(i int) keycount.Partition { return &n.partitions[i] },
 		Counts: &n.counts, Finder: n.sweeper.Finder, Resized: n.evictor.Resized,
-		Deferrer: o.Deferrer, MayDefer: func() bool { return n.evictor.MaxBytes() == 0 && n.view.UpgradeFinished() },
+		Deferrer: o.Deferrer, MayDefer: func() bool { return n.evictor.MaxBytes() == 0 },
 	}, max(o.Ceiling, n.clock.Read()), func(space byte) bool { return holdsNone(o.Skim, space) })
 }
 

@@ -46,9 +46,6 @@ func (p *partition) switchRing(r *ring.Ring, alone bool, batches []stored) []sto
 	return batches
 }
 
-// UpgradeFinished reports whether this node may store and send forms that release 0.8 cannot read. See wire.CommonLevel.
-func (n *Node) UpgradeFinished() bool { return n.view.UpgradeFinished() }
-
 // Applicant is a node that was admitted to a ring but does not run a Node yet. It asks a member for the secret, which the ring
 // document does not hold.
 type Applicant struct {

@@ -108,7 +108,7 @@ func (r *slotReplica) Read(m *wire.MultiRead) (slots []wire.SlotReply, seen []mu
 }
 
 // dropChanged declines the slots that have changed since they were read. The other slots then have the rows of one instant, which
-// multiread.Options.AtomicReplies relies on.
+// multiread.Read.Recheck relies on.
 func (r *slotReplica) dropChanged(s *readScratch, m *wire.MultiRead, slots []wire.SlotReply, at *instant) {
 	for i, visit := range s.visits[:max(len(slots)-1, 0)] {
 		if slots[i].Digest == 0 || visit.part.applied() == visit.batch {

@@ -172,7 +172,6 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	if o.Sickness != nil {
 		v.Sickness = o.Sickness.Sickness
 	}
-	v.CommonLevel = o.CommonLevel
 	v.Switch(o.Ring)
 	v.Clock = newClock(o, v)
 	n.view, n.clock = v, v.Clock
@@ -188,7 +187,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.warmer = newWarmer(n, o)
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: n.warmer}
 	n.pubsub = pubsub.New(pubsub.Options{
-		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout, CommonLevel: v.CommonLevel,
+		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
 		Near: v.Near, Overdue: n.isOverdue, Suspect: n.suspect,
 	})
@@ -275,7 +274,8 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	}
 	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.sweeper.Levels.WeakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
-	opts.Bundles, opts.CommonLevel, opts.CutOff, opts.Overdue = o.Bundles, n.view.CommonLevel, o.CutOff, n.view.Overdue
+	opts.Bundles = o.Bundles
+	opts.CutOff, opts.Overdue = o.CutOff, n.view.Overdue
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
 	opts.Skim, opts.Outbox = hints, o.Outbox
 	if n.lateness != nil {

@@ -107,8 +107,6 @@ type Adoption struct {
 	Node    object.NodeID // a new one: of two nodes of one id both would issue the same stamps
 	Secret  object.Secret // of the store that was copied: the order of the rows depends on it
 	Ceiling object.HLC    // as Copy returned it: the clock begins above all stamps of the rows
-	// Finished says that the copy was made after the end of the upgrade from release 0.8, which must not open it.
-	Finished bool
 	// Change may change what the copy holds before it is first used as a store.
 	Change func(*Store) error
 }
@@ -125,7 +123,7 @@ func Adopt(dir string, a Adoption, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	start := identity{Node: a.Node, Secret: a.Secret, Ceiling: a.Ceiling, Flags: flagStoreMade, Finished: a.Finished}
+	start := identity{Node: a.Node, Secret: a.Secret, Ceiling: a.Ceiling, Flags: flagStoreMade}
 	if len(logs) > 0 {
 		start.First = logs[0].Num // the write buffer may need all of them
 	}

@@ -38,11 +38,9 @@ func (n *Node) lineage() repository.Lineage {
 	return lineageIn(n.catalog.Snapshot())
 }
 
-// lineNodes returns the members for repository.Lineage.Nodes. It returns none until the upgrade is finished, because a restore by 0.8 would
-// pass them on to a staging cluster.
+// lineNodes returns the members for repository.Lineage.Nodes. It returns none until the node serves clients.
 func (n *Node) lineNodes() (nodes []object.NodeID) {
-	core := n.servingCore()
-	if core == nil || !core.UpgradeFinished() {
+	if n.servingCore() == nil {
 		return nil
 	}
 	if m := n.connected.Load(); m != nil {

@@ -400,7 +400,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		return nil, err
 	}
 	n.upgrade.Store(upgrade)
-	o.CommonLevel = upgrade.CommonLevel
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
 		o.Ring, o.Links, o.Alive, o.HeldDown = n.state.Ring(), n.members, n.members.Alive, n.members.HeldDown

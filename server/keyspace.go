@@ -33,18 +33,14 @@ type scanOptions struct {
 	count   int
 	pattern []byte // nil: every key
 	kind    []byte // of the option TYPE; nil: every type
-	short   bool   // the client has short cursors, which release 0.8 would misread
 }
 
-func (s *Server) parseScan(args [][]byte) (o scanOptions, bad resp.Error) {
+func parseScan(args [][]byte) (o scanOptions, bad resp.Error) {
 	var ok bool
 	if o.cursor, ok = resp.ParseCursor(args[1]); !ok {
 		return o, resp.ErrInvalidCursor
 	}
-	o.count, o.short = scanDefaultCount, s.node.UpgradeFinished()
-	if o.short {
-		o.cursor = keyspace.LongCursor(o.cursor)
-	}
+	o.cursor, o.count = keyspace.LongCursor(o.cursor), scanDefaultCount
 	for i := 2; i < len(args); i += 2 {
 		more := i+1 < len(args)
 		switch {
@@ -72,15 +68,12 @@ func (o *scanOptions) wants(name []byte, t object.Type) bool {
 	return (o.kind == nil || resp.EqualFold(o.kind, strings.ToLower(t.String()))) && (o.pattern == nil || matches(o.pattern, name))
 }
 
-func (o *scanOptions) reply(next uint64, names []resp.Value) resp.Value {
-	if o.short {
-		next = keyspace.ShortCursor(next)
-	}
-	return resp.Array(resp.BulkString(strconv.FormatUint(next, 10)), resp.Array(names...))
+func scanReply(next uint64, names []resp.Value) resp.Value {
+	return resp.Array(resp.BulkString(strconv.FormatUint(keyspace.ShortCursor(next), 10)), resp.Array(names...))
 }
 
 func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	o, bad := s.srv.parseScan(args)
+	o, bad := parseScan(args)
 	if bad != "" {
 		return bad.Value()
 	}
@@ -98,7 +91,7 @@ func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if err != nil {
 		return s.nodeError(err)
 	}
-	return o.reply(next, names)
+	return scanReply(next, names)
 }
 
 func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {

@@ -74,8 +74,6 @@ type peers interface {
 	AskAll(q ask.Question, body []byte) [][]byte
 	// SlotMaps carries the questions about the slot maps of clients.
 	SlotMaps() *ask.Circular
-	// UpgradeFinished reports whether no member can run release 0.8 any more.
-	UpgradeFinished() bool
 	// SyncLogs and Silence serve WAITAOF.
 	SyncLogs(nodes []object.NodeID, timeout time.Duration) (next func() ([]byte, bool), stop func())
 	Silence(of object.NodeID) time.Duration

@@ -96,7 +96,7 @@ func (m *oldMaps) announce() {
 
 // save stores which addresses have fetched a map. Otherwise a restart of all nodes would turn their clients into plain clients.
 func (m *oldMaps) save() {
-	if m.state == nil || !m.node.UpgradeFinished() {
+	if m.state == nil {
 		return
 	}
 	addresses, version := m.ledger.Addresses(m.saved)
@@ -147,8 +147,7 @@ func (m *oldMaps) judge(q oldmap.Question, c oldmap.Caution, nowMillis int64) ol
 	answers := m.node.SlotMaps().Ask(others, question, ledgerWait)
 	answers[self] = m.answer(question)
 	v := oldmap.Judge(primaries, answers, c)
-	// The ledgers of release 0.8 may have lost an address in a restart.
-	v.Plain = !v.HasMap && !m.ledger.HasMap(q.Host) && m.node.UpgradeFinished()
+	v.Plain = !v.HasMap && !m.ledger.HasMap(q.Host)
 	return v
 }
 

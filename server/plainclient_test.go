@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/test/servertest"
 )
@@ -91,9 +89,9 @@ func (s *memoryState) Save(value []byte) error {
 	return nil
 }
 
-// startWithStates starts three nodes with keys. level is their common feature level.
-func startWithStates(t *testing.T, states *[3]memoryState, level wire.CommonLevel) *servertest.Cluster {
-	shape := servertest.ClusterOptions{Nodes: 3, Replicas: 3, ChangeNode: func(o *cluster.Options) { o.CommonLevel = level }}
+// startWithStates starts three nodes with keys.
+func startWithStates(t *testing.T, states *[3]memoryState) *servertest.Cluster {
+	shape := servertest.ClusterOptions{Nodes: 3, Replicas: 3}
 	w := servertest.StartCluster(t, shape, func(o *server.Options) {
 		id, _ := o.Node.Identity()
 		o.MapClients = &states[id-1]
@@ -113,15 +111,15 @@ func wantEachKeyOnce(t *testing.T, clients []*servertest.Client) {
 func TestClusterClientOutlastsAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var states [3]memoryState
-		wantEachKeyOnce(t, dialFirst(startWithStates(t, &states, nil), 1))
+		wantEachKeyOnce(t, dialFirst(startWithStates(t, &states), 1))
 		states[1].full.Store(true)
 		states[2].full.Store(true)
-		w := startWithStates(t, &states, nil)
+		w := startWithStates(t, &states)
 		w.Servers[0].FetchMap()
 		if states[0].value.Load() == nil {
 			t.Error("the map was sent before its address was saved")
 		}
-		wantEachKeyOnce(t, dialFirst(startWithStates(t, &states, nil), 3))
+		wantEachKeyOnce(t, dialFirst(startWithStates(t, &states), 3))
 		states[1].full.Store(false)
 		time.Sleep(2 * time.Second) // of virtual time
 		if states[1].value.Load() == nil {
@@ -150,33 +148,6 @@ func TestMapDoesNotWaitForAFrozenNode(t *testing.T) {
 			t.Errorf("CLUSTER SLOTS took %v", took)
 		}
 	})
-}
-
-func TestNoClientIsPlainDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var states [3]memoryState
-		var finished atomic.Bool
-		w := startWithStates(t, &states, levelAfter(&finished))
-		wantEachKeyOnce(t, dialFirst(w, 3))
-		w.Servers[0].FetchMap()
-		for _, saved := range []bool{false, true} {
-			finished.Store(saved)
-			time.Sleep(2 * time.Second) // of virtual time
-			if got := states[1].value.Load() != nil; got != saved {
-				t.Errorf("upgrade finished: %t, addresses saved: %t", saved, got)
-			}
-		}
-	})
-}
-
-// levelAfter returns the feature level of release 0.8 until finished is set.
-func levelAfter(finished *atomic.Bool) wire.CommonLevel {
-	return func() wire.FeatureLevel {
-		if finished.Load() {
-			return wire.FeatureLevel9
-		}
-		return wire.FeatureLevel8
-	}
 }
 
 func TestNextHost(t *testing.T) {

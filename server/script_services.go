@@ -90,7 +90,7 @@ func (c scriptCall) run() resp.Value {
 	case "keys":
 		return c.onKeyspace(c.keys)
 	case "scan":
-		o, bad := c.srv.parseScan(c.args)
+		o, bad := parseScan(c.args)
 		if bad != "" {
 			return bad.Value()
 		}
@@ -161,7 +161,7 @@ func (c scriptCall) keys(all *command.Keyspace) (resp.Value, error) {
 
 func (c scriptCall) scan(all *command.Keyspace, o *scanOptions) (resp.Value, error) {
 	names, next, err := c.list(all, o)
-	return o.reply(next, names), err
+	return scanReply(next, names), err
 }
 
 func (c scriptCall) size(all *command.Keyspace) (resp.Value, error) {

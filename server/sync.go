@@ -84,12 +84,11 @@ func (s *session) logExport(outcome actionlog.Outcome, details, failure string) 
 	actionlog.Write(s.srv.log, e)
 }
 
-// exportsSnapshot reports whether the session's export is a snapshot. A level without a majority must work while no pause is possible, and
-// release 0.8 takes no snapshots.
+// exportsSnapshot reports whether the session's export is a snapshot. A level without a majority must work while no pause is possible.
 func (s *session) exportsSnapshot() bool {
 	t, read := s.exec.Topology, s.exec.Levels.Current().Read
 	majority := read.Level != quorum.One && !read.Sloppy && read.Level.ReadsMajority(t.Replicas, s.srv.node.Ring())
-	return t.Standalone() || majority && s.srv.node.UpgradeFinished()
+	return t.Standalone() || majority
 }
 
 // exportSource implements export.Source and export.Snapshots with the consistency levels of a session.

@@ -58,9 +58,6 @@ type BackupRequest struct {
 // BackupLocal as BackupRequest.To keeps the backup in the data directories, even if backup.to is set.
 const BackupLocal = "local"
 
-// BackupToPath is like /admin/backup for a POST. Only the tool of release 0.8 calls it.
-const BackupToPath = "/admin/backup/to"
-
 // The stages of a backup on one node.
 const (
 	BackupCopying   = "copying"  // the copy is not consistent yet

@@ -92,7 +92,6 @@ func (api *API) Register(mux *http.ServeMux) {
 	mux.HandleFunc("POST "+adminapi.TierRecallPath, api.requiring(toOperate, api.postTier))
 	mux.HandleFunc("POST "+adminapi.TierResumePath, api.requiring(toOperate, api.postTier))
 	mux.HandleFunc("POST /admin/backup", api.postBackup)
-	mux.HandleFunc("POST "+adminapi.BackupToPath, api.postBackup)
 	mux.HandleFunc("POST /admin/restore", api.requiring(toRestore, api.postRestore))
 	mux.HandleFunc("GET /admin/backup", api.getBackup)
 	mux.HandleFunc("GET /admin/stats", api.getStats)

@@ -116,19 +116,13 @@ func (r *Restorer) running() ([]ring.Member, *ring.Document) {
 	return nodes, d
 }
 
-// upgradeFinished reports whether the running node has finished its upgrade. A restore does not undo that.
-func (r *Restorer) upgradeFinished() bool {
-	core, _ := r.o.Serving()
-	return core != nil && core.UpgradeFinished()
-}
-
 const silentText = "the node is down, or did not answer in time"
 
 // probe gives a stepProbe to all members, and returns why the restore cannot begin.
 func (r *Restorer) probe(o order) error {
 	p := r.askAll(o)
 	if slices.ContainsFunc(p.Nodes, func(l adminapi.NodeRestore) bool { return l.Error == silentText }) {
-		return fmt.Errorf("%w\nA restore needs all nodes. Start or upgrade each node that does not answer. "+
+		return fmt.Errorf("%w\nA restore needs all nodes. Start each node that does not answer. "+
 			"If a node is lost, remove it with rondo admin node remove, or restore onto a new cluster", failure(p))
 	}
 	return failure(p)

@@ -131,8 +131,7 @@ func (r *Restorer) mergeShare(ctx context.Context, o order) (object.NodeID, erro
 	err = r.o.Standby.Build(func(dir string) error {
 		err := merge.Job{
 			Dir: dir, Members: s.members, Replay: replay, PartitionSlots: d.Slots, Node: self, DiskReserve: r.o.DiskReserve(), Progress: r.progress,
-			Finished: r.upgradeFinished() || o.Point != nil && later.AfterUpgrade,
-			Wants:    func(p ring.Partition) bool { return placed.Owns(p, ring.NodeID(self)) },
+			Wants: func(p ring.Partition) bool { return placed.Owns(p, ring.NodeID(self)) },
 			Prepare: func(store *engine.Store) error {
 				return errors.Join(r.o.Restoring.Check(store), r.o.Restoring.SaveStates(store), member.Restore(store, d, self, false))
 			},

@@ -258,7 +258,6 @@ func (r *Restorer) download(ctx context.Context, o order) (object.NodeID, error)
 	}
 	seat, _ := o.To.Site.SeatOf(r.o.Self)
 	restoring := r.o.Restoring
-	restoring.Finished = r.upgradeFinished()
 	restoring.Later = later.Records
 	restoring.To, restoring.Progress = o.To, func(_, _ int64) {}
 	restoring.Download = func(dir string, overflow *backup.Overflow) error {

@@ -25,8 +25,6 @@ type Job struct {
 	Wants func(ring.Partition) bool
 	// Node is the id of the store; 0: a random id.
 	Node object.NodeID
-	// Finished gives the store a finished upgrade, even if all members are from before the finish.
-	Finished bool
 	// DiskReserve is engine.Options.DiskReserve.
 	DiskReserve int64
 	// Prepare may refuse the store, or save more state in it. It is called after the layout is saved, and before the first row.
@@ -45,11 +43,10 @@ func (j Job) Run(ctx context.Context) (err error) {
 	}
 	j.PartitionSlots = cmp.Or(coverage.PartitionSlots, j.Replay.PartitionSlots, j.PartitionSlots, ring.DefaultSlotsPerPartition)
 	m := &merger{Job: j, coverage: coverage, scratch: filepath.Join(j.Dir, engine.BackupsDir)}
-	a := engine.Adoption{Node: cmp.Or(j.Node, object.NodeID(rand.Uint64()|1)), Secret: j.Members[0].Manifest.Secret, Finished: j.Finished}
+	a := engine.Adoption{Node: cmp.Or(j.Node, object.NodeID(rand.Uint64()|1)), Secret: j.Members[0].Manifest.Secret}
 	a.Change = func(*engine.Store) error { return nil }
 	for _, member := range j.Members {
 		a.Ceiling, m.all = max(a.Ceiling, member.Manifest.Ceiling), m.all+member.Manifest.Bytes()
-		a.Finished = a.Finished || member.Manifest.AfterUpgrade()
 	}
 	for _, s := range j.Replay.Segments {
 		a.Ceiling, m.all = max(a.Ceiling, j.Replay.Period.To+1), m.all+s.Bytes

@@ -70,9 +70,6 @@ func (r *Repository) catalogCopies(ctx context.Context, ring string) (byNode [][
 type LaterCatalog struct {
 	Records  *catalog.Snapshot // nil: none
 	Warnings []string
-	// AfterUpgrade says that the backup's cluster has finished its upgrade, because only such a cluster uploads its catalog.
-	// Its segments may then have rows that release 0.8 cannot read.
-	AfterUpgrade bool
 }
 
 // LaterCatalog returns the newest users of a backup's line, so that no revoked credential returns. With a point, it also returns the
@@ -90,10 +87,8 @@ func (r *Repository) LaterCatalog(ctx context.Context, b Backup, p *Point) (Late
 		}
 	}
 	m := catalogMerger{repo: r, base: b, merged: catalog.New(catalog.Options{})}
-	var afterUpgrade bool
 	for _, ring := range rings {
 		byNode, err := r.copiesOfLine(ctx, ring, line)
-		afterUpgrade = afterUpgrade || ring == b.Ring && len(byNode) > 0
 		for _, copies := range byNode {
 			m.addUsers(ctx, copies)
 			if p != nil && ring == b.Ring {
@@ -104,7 +99,7 @@ func (r *Repository) LaterCatalog(ctx context.Context, b Backup, p *Point) (Late
 			return LaterCatalog{}, err
 		}
 	}
-	return LaterCatalog{Records: m.merged.Snapshot(), Warnings: m.warnings, AfterUpgrade: afterUpgrade}, nil
+	return LaterCatalog{Records: m.merged.Snapshot(), Warnings: m.warnings}, nil
 }
 
 // copiesOfLine is catalogCopies without the nodes of another cluster that has the same id. The reports show the nodes that no backup names.

@@ -67,7 +67,7 @@ func (a *Assembly) Begin(keys int) *object.View {
 func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	r, o := a.r, a.opts
 	in.Lifetime = o.Lifetime
-	in.Ordered = in.First || o.UpgradeFinished()
+	in.Ordered = true
 	r.Exec.In = in
 	eval.ApplyOptions(r, o)
 	changed := r.Exec.Step(r.Op, in.Stamp, in.Rand)

@@ -129,7 +129,7 @@ func distort(rnd *rand.Rand, c *trial, d parcel) parcel {
 		d.m = &m2
 	case *wire.WriteReply:
 		m2 := *m
-		m2.Status, m2.Attempt, m2.Rows = status, uint8(rnd.IntN(2)), rows
+		m2.Status, m2.Rows = status, rows
 		d.m = &m2
 	case *wire.ForwardReply:
 		m2 := *m

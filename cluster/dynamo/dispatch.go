@@ -59,7 +59,7 @@ func (dp *dispatcher) begin(now timing.Time, r *request.Call) {
 		dp.UsesHome()
 	}
 	first := dp.choose(r)
-	if reads.Blind && r.From.Node == 0 && dp.Place.NeedsPermission(r) && (first != 0 || !dp.OffersWrites()) {
+	if reads.Blind && r.From.Node == 0 && dp.Place.NeedsPermission(r) && (first != 0 || !dp.Place.TwoDecide()) {
 		r.Reroute(route.Locked)
 	}
 	relayed := dp.forwarder.relays(now, r, first)

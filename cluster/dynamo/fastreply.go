@@ -92,7 +92,7 @@ func serveWrite(f *FastPath, p *Partition, from object.NodeID, m *wire.Write) bo
 		en.KeepReceipt(m)
 	}
 	r := f.replies.take()
-	r.toWrite.Header, r.toWrite.Attempt = en.Out.Reply(&m.Header), m.Attempt
+	r.toWrite.Header = en.Out.Reply(&m.Header)
 	r.send(f, p, local.Envelope{To: from, Message: &r.toWrite})
 	return true
 }

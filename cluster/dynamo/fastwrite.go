@@ -82,7 +82,9 @@ func (l *fastList) offers(yield func(*fastWrite) bool) {
 
 // leadsWrites reports whether this node is the undisputed primary, and would send a write to all replicas at once.
 func leadsWrites(p *Partition) bool {
-	return p.en.Place.Self == 0 && p.fast.state == permitted && p.en.OffersWrites() && !p.voter.Paused() && !p.en.Out.Embargoed() && allFit(&p.en)
+	offers := p.en.Place.Self == 0 && p.fast.state == permitted && p.en.Place.TwoDecide()
+	paused := p.voter.Paused() || p.en.Out.Embargoed()
+	return offers && !paused && allFit(&p.en)
 }
 
 // begin evaluates and offers the write. It returns false if nothing was sent.

@@ -274,7 +274,7 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit timin
 
 // isBlindAtMajority reports whether a plain write will run as a tentative write or as a transaction.
 func isBlindAtMajority(r *request.Call, en *local.Env) bool {
-	return en.Opts.UpgradeFinished() && en.Place.NeedsPermission(r) && r.Op.Reads().Blind
+	return en.Place.NeedsPermission(r) && r.Op.Reads().Blind
 }
 
 // shortLimit is the time to get a stamp for a small write, while forwards arrive promptly. Its recovery can then begin that early.

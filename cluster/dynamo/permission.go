@@ -33,14 +33,11 @@ import (
 //	reading    d is the primary. It gets no write, so it asks nobody
 //	stable     d runs an INCR on the old value. Then it acks the rows of a: both clients get the same answer
 
-// AskPermission is the question for a permission, as wire.Ask.What: flags u8 -> verdict u8. Only release 0.8 sends flag 1:
-// it could not reach the other node, and runs writes without its permission. Verdict 1 gives permission. Verdict 2 says
-// that the other node is the primary.
+// AskPermission is the question for a permission, as wire.Ask.What: nothing -> verdict u8. Verdict 1 gives permission.
+// Verdict 2 says that the other node is the primary.
 const AskPermission = 6
 
 const (
-	permissionBypassed = 1 // flag
-
 	permissionGiven   = 1 // verdicts
 	permissionRefused = 2
 
@@ -95,9 +92,9 @@ type contest struct {
 	again timing.Time // when they are repeated: a connection may have broken. It also paces AskAgain
 	until timing.Time // when they are given up; 0: none is open
 
-	timesBypassed uint64     // how often another owner may have run writes without this node's permission
-	losses        uint64     // how often this node has lost a permission
-	deferred      []deferred // the owners that get permission once this node's writes have ended
+	stalls   uint64     // how often this node has stood still with operations under way
+	losses   uint64     // how often this node has lost a permission
+	deferred []deferred // the owners that get permission once this node's writes have ended
 
 	primary      object.NodeID // the owner that refused permission, since it is the primary
 	primaryUntil timing.Time   // until when operations are forwarded to it
@@ -161,12 +158,12 @@ func (pm *permission) silent(id object.NodeID) bool {
 	return pm.Asking() && pm.LacksFrom(id)
 }
 
-// Bypasses returns contest.timesBypassed.
-func (pm *permission) Bypasses() uint64 {
+// Stalls returns how often this node has stood still with operations under way. Another owner may have run writes during each stall.
+func (pm *permission) Stalls() uint64 {
 	if pm.contest == nil {
 		return 0
 	}
-	return pm.timesBypassed
+	return pm.stalls
 }
 
 // LossCount returns contest.losses.
@@ -273,7 +270,7 @@ func (pm *permission) askPermissions(now timing.Time) {
 			m.question = pm.questions
 		}
 		id := pm.Place.AskID(m.question & (local.RoundIDs - 1))
-		pm.Out.Send(m.node, &wire.Ask{Header: pm.Out.Header(id, budget), What: AskPermission, Body: []byte{0}})
+		pm.Out.Send(m.node, &wire.Ask{Header: pm.Out.Header(id, budget), What: AskPermission})
 	}
 }
 
@@ -304,14 +301,10 @@ func (pm *permission) tick(now timing.Time) {
 	}
 }
 
-// receive answers an owner that asks for permission, or that has bypassed this node.
+// receive answers an owner that asks for permission.
 func (pm *permission) receive(now timing.Time, from object.NodeID, m *wire.Ask) {
 	pm.contested()
 	switch {
-	case len(m.Body) > 0 && m.Body[0]&permissionBypassed != 0:
-		pm.timesBypassed++ // what this node has gathered may be older than what the other has written
-		pm.losePermission(from)
-		pm.answer(from, &m.Header, permissionGiven)
 	case pm.IsPrimary() && (!pm.Host.Alive(from) || pm.Sickness(from) == sickness.Late) && pm.Place.Precedes(from),
 		m.Epoch == uint64(pm.Place.Ring.Epoch()) && pm.keepsLead(from):
 		pm.answer(from, &m.Header, permissionRefused)

@@ -29,7 +29,7 @@ func (pl plain) read(now timing.Time, r *request.Call, reads *object.ReadSet, fr
 // write runs an operation that may write, at the primary or at a fallback.
 func (pl plain) write(now timing.Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
-	op.Blind, op.Flush, op.Gather.Bypasses = reads.Blind, reads.Flush != 0, pl.permission.Bypasses()
+	op.Blind, op.Flush, op.Gather.Stalls = reads.Blind, reads.Flush != 0, pl.permission.Stalls()
 	if err := pl.beginWrite(now, op); err != nil {
 		pl.dispatcher.Drop(now, op, err)
 	}
@@ -80,7 +80,8 @@ func (pl plain) mayOffer(op *inflight.Op) bool {
 	if pl.voter.Paused() { // the copies of the nodes could have this write, and lack an earlier write
 		return false
 	}
-	return repeatable && pl.OffersWrites() && pl.voter.Follows(pl.Opts.ID) && !slices.ContainsFunc(op.Reads.Keys, pl.KeepsSiblings)
+	leads := pl.Place.TwoDecide() && pl.voter.Follows(pl.Opts.ID)
+	return repeatable && leads && !slices.ContainsFunc(op.Reads.Keys, pl.KeepsSiblings)
 }
 
 // hintsFull is the error of an operation whose hints would be all that there is of it, when no more are taken.
@@ -119,7 +120,7 @@ func (pl plain) gather(now timing.Time, op *inflight.Op, level quorum.Choice) er
 
 // Execute implements inflight.Role.
 func (pl plain) Execute(now timing.Time, op *inflight.Op) error {
-	ended := pl.coord.EndIfStale(now, op, pl.permission.Bypasses())
+	ended := pl.coord.EndIfStale(now, op, pl.permission.Stalls())
 	switch {
 	case ended:
 	case op.Write && pl.meetsTransaction(op), !op.Write && pl.refusesOwnRead(op):

@@ -158,7 +158,7 @@ func (rp *replica) digestsAs(k *object.KeyState, digest uint64) bool {
 
 // receiveWrite merges whole rows into this node's own, or keeps them for another.
 func (rp *replica) receiveWrite(now timing.Time, from object.NodeID, m *wire.Write) {
-	reply := &wire.WriteReply{Header: rp.Out.Reply(&m.Header), Attempt: m.Attempt}
+	reply := &wire.WriteReply{Header: rp.Out.Reply(&m.Header)}
 	rp.Out.Undo.Write, rp.Out.Undo.Reply, rp.Out.Undo.ReplyTo = m, reply, from
 	var err error
 	switch {

@@ -69,9 +69,9 @@ func (r *SlotReader) describe(en *local.Env, states []byte, s *wire.SlotRead) (d
 	}
 	for i := range x.View.Keys {
 		k := &x.View.Keys[i]
-		// Release 0.8 cannot use a state that lacks its string. The key row does not describe a paged string, nor whether a hash has outlived its fields.
+		// The key row does not describe a paged string, nor whether a hash has outlived its fields.
 		// A key of several types is loaded whole.
-		unsent := k.Row.EncodedLen() > maxStateBytes || s.States && k.Row.Value.Unloaded != 0 && !en.Opts.UpgradeFinished()
+		unsent := k.Row.EncodedLen() > maxStateBytes
 		if unsent || object.Paged(k) || k.ElementsExpireAt() != 0 || s.Elements != nil && k.Mixed() {
 			return 0, before
 		}

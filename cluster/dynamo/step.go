@@ -239,7 +239,7 @@ func (p *Partition) StoodStill() {
 		return
 	}
 	if p.dispatch.ops.All.Len() > 0 || p.dispatch.txns.HoldsKeys() {
-		p.permission.contested().timesBypassed++ // what operations have gathered or lent is older than that
+		p.permission.contested().stalls++ // what operations have gathered or lent is older than that
 	}
 	p.permission.losePermissions(p.en.Place.IDs)
 	p.fast.state = unjudged

@@ -250,7 +250,7 @@ func (c *census) take(node object.NodeID, ballots []*ballot, r report, err error
 	switch {
 	case err != nil:
 		c.failures[node] = err
-	case r.status == statusCounting, r.status == statusRecountBegun:
+	case r.status == statusCounting:
 		c.failures[node] = ErrCounting
 	case r.status == statusSettling:
 		c.failures[node], c.positions[node] = ErrSettling, r.position

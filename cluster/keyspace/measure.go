@@ -156,7 +156,7 @@ func (m *Measurement) replicas(v view, slot uint64) []ring.NodeID {
 	return ids
 }
 
-// ask returns the next page of a replica. A node of 0.8 sends an empty answer, which is an error here.
+// ask returns the next page of a replica.
 func (m *Measurement) ask(id ring.NodeID) (*measurePage, error) {
 	if object.NodeID(id) == m.keys.o.ID {
 		return m.keys.measure(&m.next)

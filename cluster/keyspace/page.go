@@ -58,7 +58,6 @@ const (
 	statusOK = iota
 	statusNotNow
 	statusCounting
-	statusRecountBegun // only release 0.8 sends it, when a recount begins during its answer
 	statusSettling
 )
 

@@ -53,7 +53,7 @@ func (k *Keyspace) answerCounts(_ object.NodeID, body []byte) (out []byte, err e
 	return out, nil
 }
 
-// askCounts returns the ownSlotSizes of another node. Release 0.8 adds the slots of which it is a follower.
+// askCounts returns the ownSlotSizes of another node.
 func (k *Keyspace) askCounts(node object.NodeID, db uint8) (iter.Seq2[uint64, int64], error) {
 	body, err := k.ask(node, ask.Counts, []byte{db})
 	if err != nil {

@@ -16,10 +16,10 @@
 //	3 heard    u64: the latest number that has arrived
 //	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | [hlc u64] | payload to the end
 //	           flags: 1 a keyspace event, 2 it has an id, 4 a Spare, 8 a Substitute
-//	           16 it has the hlc of its write, 32 that write is contested, 64 it is spanning; all three need wire.FeatureLevel9
+//	           16 it has the hlc of its write, 32 that write is contested, 64 it is spanning
 //	5 piece    flags u8 | the next bytes of a long message
 //	           flags: 1 the message begins, 2 it ends
-//	6 question u64: the id of a round; it needs wire.FeatureLevel9
+//	6 question u64: the id of a round
 //	7 answer   u64: that id
 //
 // A change of the list is sent at once. A gap in the numbers means that notices were lost: the receiver forgets what it knows

@@ -46,7 +46,7 @@ type Message struct {
 	// ID is the same for an original and its copy; 0 if there is no copy.
 	ID   uint64
 	Copy Copy
-	// Order is that of the write that has caused the message. It must be zero until UpgradeFinished.
+	// Order is that of the write that has caused the message.
 	Order object.WriteOrder
 	// From is the node that has sent the message; 0 at that node.
 	From object.NodeID
@@ -90,8 +90,6 @@ type Options struct {
 	Suspect func(object.NodeID)
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.
 	Wait time.Duration
-	// CommonLevel decides Exchange.UpgradeFinished.
-	wire.CommonLevel
 }
 
 // Exchange is one node's part in carrying messages. Its methods may be called concurrently.
@@ -146,9 +144,6 @@ func New(o Options) *Exchange {
 
 // Attend sets the user. Messages that arrive before are lost.
 func (x *Exchange) Attend(u User) { x.user.Store(&u) }
-
-// UpgradeFinished reports whether all members can read Message.Order, and answer rounds.
-func (x *Exchange) UpgradeFinished() bool { return x.o.UpgradeFinished() }
 
 // Lost returns how many messages were not sent to a node that has subscribers for them.
 func (x *Exchange) Lost() int64 { return x.lost.Load() }

@@ -10,7 +10,7 @@ import (
 func TestEventKeepsItsOrder(t *testing.T) {
 	const stamp = "\x00\x00\x00\x00\x00\x00\x00\x09"
 	for order, want := range map[object.WriteOrder]string{
-		{}:                       "\x01\x01\x01cp", // as in release 0.8
+		{}:                       "\x01\x01\x01cp",
 		{At: 9}:                  "\x11\x01\x01c" + stamp + "p",
 		{At: 9, Contested: true}: "\x31\x01\x01c" + stamp + "p",
 		{At: 9, Spanning: true}:  "\x51\x01\x01c" + stamp + "p",

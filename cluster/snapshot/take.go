@@ -37,7 +37,7 @@ type group struct {
 
 // Take takes a snapshot that is read at a level. The caller closes the Reader.
 //
-// REQUIRES: the node is standalone, or the level needs a majority and the upgrade from 0.8 is finished.
+// REQUIRES: the node is standalone, or the level needs a majority.
 func (h *Holder) Take(level quorum.Choice) (*Reader, error) {
 	g := &group{holder: h, id: rand.Uint64(), ring: h.o.Ring(), level: level}
 	for _, m := range g.ring.Members() {

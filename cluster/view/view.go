@@ -33,8 +33,6 @@ type Options struct {
 	Sickness func(object.NodeID) sickness.State
 	// Overdue is local.Options.Overdue, and may be nil.
 	Overdue func(object.NodeID) bool
-	// CommonLevel gives the view its method UpgradeFinished.
-	wire.CommonLevel
 }
 
 // View is one node's view of its cluster.

@@ -103,7 +103,7 @@
 //	ReadReply   status u8 | same bytes | n rows | n dissents ?
 //	  status    plus 128 if dissents follow
 //	  dissent   index of the key n | empty u8 | witness bytes
-//	Write       slot u16 | reason u8 | attempt u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? |
+//	Write       slot u16 | reason u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? |
 //	            born hlc u64 ? | receipt ? | commit ? | n rows | record ?
 //	  reason    plus 128 if it relies on the permission to write, plus 64 if it is tentative and born follows
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
@@ -112,7 +112,7 @@
 //	  receipt   origin | reply bytes
 //	  origin    node u64 | incarnation u64 | id u64
 //	  stamp     hlc u64 | node u64 | incarnation u64
-//	WriteReply  status u8 | attempt u8 | n rows
+//	WriteReply  status u8 | n rows
 //	Forward     slot u16 | flags u8 | read level u8 | write level u8 | sloppy u8 | limit hlc u64 ? | origin ? | try ? | body to the end
 //	  flags     1 write, 2 limit follows, 4 origin follows, 8 run it as a transaction, 16 try follows, 32 relay
 //	  try       born hlc u64 | number u32

@@ -21,7 +21,7 @@ type Forward struct {
 	// Register says that the operation must run as a transaction.
 	Register bool
 	// Try is set for a transaction that its node may send again. It needs an Origin. Its stamp may be above Limit.
-	// Without Register, it marks a blind write that may run as a tentative write, and needs UpgradeFinished.
+	// Without Register, it marks a blind write that may run as a tentative write.
 	Try Try
 	// Relay says that the sender cannot reach an earlier owner. The receiver passes the transaction on if it can reach one.
 	Relay bool

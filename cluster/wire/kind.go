@@ -62,10 +62,8 @@ var kinds = [...]kindInfo{
 	},
 	KindWrite: {
 		name: "Write", decode: decodeWrite,
-		slot: func(m Message) object.Slot { return m.(*Write).Slot },
-		refuse: func(m Message, h Header, s Status) Message {
-			return &WriteReply{Header: h, Status: s, Attempt: m.(*Write).Attempt}
-		},
+		slot:   func(m Message) object.Slot { return m.(*Write).Slot },
+		refuse: func(_ Message, h Header, s Status) Message { return &WriteReply{Header: h, Status: s} },
 	},
 	KindForward: {
 		name: "Forward", decode: decodeForward, expires: true,

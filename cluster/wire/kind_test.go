@@ -14,7 +14,7 @@ func TestRequests(t *testing.T) {
 		KindRead: KindReadReply, KindWrite: KindWriteReply, KindForward: KindForwardReply, KindAsk: KindAnswer, KindCompare: KindCompared, KindFetch: KindFetched,
 	}
 	for _, m := range []Message{
-		&Read{Slot: 7}, &Write{Slot: 7, Attempt: 3}, &Forward{Slot: 7}, &Ask{}, &Compare{}, &Fetch{},
+		&Read{Slot: 7}, &Write{Slot: 7}, &Forward{Slot: 7}, &Ask{}, &Compare{}, &Fetch{},
 		&ReadReply{}, &WriteReply{}, &ForwardReply{}, &Answer{}, &Compared{}, &Fetched{}, &Ring{}, &Notice{},
 	} {
 		k := m.Kind()
@@ -31,9 +31,6 @@ func TestRequests(t *testing.T) {
 		reply := Refusal(m, Header{ID: 9}, StatusEpoch)
 		if reply.Kind() != want || reply.Head().ID != 9 || Status(reply.appendBody(nil)[0]) != StatusEpoch {
 			t.Errorf("%s is refused with %+v", k, reply)
-		}
-		if w, ok := reply.(*WriteReply); ok && w.Attempt != 3 {
-			t.Errorf("the refusal of a Write has attempt %d", w.Attempt)
 		}
 	}
 }

@@ -15,7 +15,7 @@ type MultiStep struct {
 	Patience, Lasts, Delay uint32
 	Last, Heads            bool
 	Home                   Home
-	// Unread lets each SlotOverwrite leave its keys unread: see object.ReadSet.OnlyOverwrites. It needs UpgradeFinished.
+	// Unread lets each SlotOverwrite leave its keys unread: see object.ReadSet.OnlyOverwrites.
 	Unread bool
 	Steps  []SlotStep
 	// Drops are those of earlier transactions. They get no result.

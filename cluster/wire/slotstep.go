@@ -9,7 +9,7 @@ import (
 // SlotStepKind says what a SlotStep asks of a replica. Values are for ever: append only.
 type SlotStepKind uint8
 
-// The kinds of step. Each may be repeated. Those after SlotVote need UpgradeFinished.
+// The kinds of step. Each may be repeated.
 const (
 	// SlotLock is a first StepLock that reads only the primary's rows. Its loan counts once a SlotCompare has succeeded.
 	SlotLock SlotStepKind = iota + 1
@@ -37,7 +37,7 @@ func (k SlotStepKind) Locks() bool { return k == SlotLock || k == SlotOverwrite 
 // SlotStep is one slot of a MultiStep.
 type SlotStep struct {
 	Kind SlotStepKind
-	// Early, of SlotPropose, asks for the result before the vote is durable. That vote counts after a SlotConfirm. It needs UpgradeFinished.
+	// Early, of SlotPropose, asks for the result before the vote is durable. That vote counts after a SlotConfirm.
 	Early   bool
 	Slot    object.Slot
 	Keys    []AskedKey // of SlotLock, SlotOverwrite and SlotCompare

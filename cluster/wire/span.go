@@ -79,9 +79,9 @@ type Step struct {
 	// Of StepLock:
 	Age    object.Stamp // the ID of the first attempt. An older transaction takes the keys of a younger one
 	Writes bool         // the transaction may write
-	Heads  bool         // long strings are lent only where AskedKey.Refs names them. It needs UpgradeFinished
+	Heads  bool         // long strings are lent only where AskedKey.Refs names them.
 	// Overwrites says that the keys are only replaced, and that the coordinator has the clocks of a majority. So the primary may lend its own
-	// heads without a gather. It needs UpgradeFinished.
+	// heads without a gather.
 	Overwrites bool
 	Patience   uint32 // ms after which anybody may take the keys
 	Lasts      uint32 // ms after which the keys are free

@@ -93,7 +93,7 @@ var (
 		rapid.Custom(func(t *rapid.T) Message {
 			return &Write{
 				Header: anyHead.Draw(t, "head"), Slot: anySlot.Draw(t, "slot"), Reason: Reason(rapid.IntRange(1, int(reasonEnd)-1).Draw(t, "reason")),
-				Attempt: rapid.Uint8().Draw(t, "attempt"), Tell: rapid.Bool().Draw(t, "tell"), Acks: rapid.Bool().Draw(t, "acks"), Last: object.HLC(rapid.Uint64().Draw(t, "last")),
+				Tell: rapid.Bool().Draw(t, "tell"), Acks: rapid.Bool().Draw(t, "acks"), Last: object.HLC(rapid.Uint64().Draw(t, "last")),
 				Stamp: anyStamp.Draw(t, "stamp"), For: object.NodeID(rapid.Uint64().Draw(t, "for")), Rows: list(t, anyRow, 6),
 				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"), Previous: object.HLC(rapid.Uint64().Draw(t, "previous")),
 				Record: anyRecord.Draw(t, "record"), Permitted: rapid.Bool().Draw(t, "permitted"),
@@ -101,7 +101,7 @@ var (
 			}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
-			return &WriteReply{Header: anyHead.Draw(t, "head"), Status: anyStatus.Draw(t, "status"), Attempt: rapid.Uint8().Draw(t, "attempt"), Rows: list(t, anyRow, 3)}
+			return &WriteReply{Header: anyHead.Draw(t, "head"), Status: anyStatus.Draw(t, "status"), Rows: list(t, anyRow, 3)}
 		}),
 		rapid.Custom(func(t *rapid.T) Message {
 			m := &Forward{

@@ -11,7 +11,6 @@ type Write struct {
 	Header
 	Slot    object.Slot
 	Reason  Reason
-	Attempt uint8        // the reply repeats it. Only a node of release 0.8 sends another value than 0
 	Tell    bool         // whether another write shadows the rows: StatusShadowed is wanted
 	Last    object.HLC   // of the last stamp that it took, from Stamp on
 	Stamp   object.Stamp // ReasonClient: the operation's own; for other reasons zero
@@ -27,7 +26,7 @@ type Write struct {
 	// plain write with ReasonClient has it; else it is 0.
 	Previous object.HLC
 	// Born is set in a tentative write, which the sender has not stored. The receiver stores the rows and keeps the receipt only if it
-	// acknowledges them. StatusLocked says that it never will. The value is that of Try.Born. It needs UpgradeFinished.
+	// acknowledges them. StatusLocked says that it never will. The value is that of Try.Born.
 	Born   object.HLC
 	Rows   []Row
 	Record *Record // ReasonClient: for the outbox; may be nil
@@ -91,7 +90,7 @@ const (
 )
 
 func (m *Write) bodySize() (s sizer) {
-	s.add(2 + 3 + 8 + 24)
+	s.add(2 + 2 + 8 + 24)
 	if m.For != 0 {
 		s.add(8)
 	}
@@ -114,7 +113,7 @@ func (m *Write) bodySize() (s sizer) {
 
 func (m *Write) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, recordedSlot(m.Slot, m.Record))
-	dst = append(dst, byte(m.Reason)|bit(m.Permitted, writePermitted)|bit(m.Born != 0, writeTentative), m.Attempt)
+	dst = append(dst, byte(m.Reason)|bit(m.Permitted, writePermitted)|bit(m.Born != 0, writeTentative))
 	dst = append(dst, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
 		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees)|
 		bit(m.Previous != 0, writeLinked))
@@ -165,7 +164,6 @@ func (r *reader) write(one *writeMemory) *Write {
 	if m.Reason == 0 || m.Reason >= reasonEnd {
 		r.Fail(ErrUnknown)
 	}
-	m.Attempt = r.Uint8()
 	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded | writeFrees | writeLinked)
 	m.Frees = f&writeFrees != 0
 	m.Tell, m.Acks, m.Guarded = f&writeTell != 0, f&writeAcks != 0, f&writeGuarded != 0
@@ -197,22 +195,21 @@ func (r *reader) write(one *writeMemory) *Write {
 // WriteReply answers a Write. StatusOK is an ack: the rows, or greater ones, are as durable there as the policy says.
 type WriteReply struct {
 	Header
-	Status  Status
-	Attempt uint8
-	Rows    []Row // StatusShadowed: what shadows the write
+	Status Status
+	Rows   []Row // StatusShadowed: what shadows the write
 }
 
 // Kind returns KindWriteReply.
 func (*WriteReply) Kind() Kind { return KindWriteReply }
 
 func (m *WriteReply) bodySize() (s sizer) {
-	s.add(2)
+	s.add(1)
 	s.rows(m.Rows)
 	return s
 }
 
 func (m *WriteReply) appendBody(dst []byte) []byte {
-	return appendRows(append(dst, byte(m.Status), m.Attempt), m.Rows)
+	return appendRows(append(dst, byte(m.Status)), m.Rows)
 }
 
 func decodeWriteReply(r reader, h Header) (Message, error) {
@@ -220,6 +217,6 @@ func decodeWriteReply(r reader, h Header) (Message, error) {
 }
 
 func (r *reader) writeReply(m *WriteReply) *WriteReply {
-	m.Status, m.Attempt, m.Rows = r.status(), r.Uint8(), r.rows(nil)
+	m.Status, m.Rows = r.status(), r.rows(nil)
 	return m
 }

@@ -12,7 +12,7 @@ import (
 // BitCounts makes a Run ask only for the bits of its pages. A load describes each page in a few bytes, and keeps no page. A page in the view
 // replaces its description, so pending writes and the pages of other replicas need no second load.
 //
-// Replicas compare the digest of all pages. A primary of release 0.8 ignores the BitCounts, and lends the pages of the run instead.
+// Replicas compare the digest of all pages.
 type BitCounts struct {
 	Pages []PageBits // in KeyState.Runs: the stored pages that were alive, ascending
 }

@@ -36,8 +36,6 @@ type Input struct {
 	FollowsSpan bool
 	// LoadsLast says that the evaluation which counts has Load too. So the operation need not read ahead for a later evaluation.
 	LoadsLast bool
-	// Upgrading says that the upgrade from release 0.8 is not finished, so the write must store nothing that 0.8 cannot read.
-	Upgrading bool
 	// IDTime is the time in ms from which XADD makes ids, if that is not Now. It lets a script get the same ids when it runs again.
 	IDTime int64
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.

@@ -179,7 +179,7 @@ func (c *claim) renewLocked(ctx context.Context, first newestRecord) error {
 // storeLocked writes the record to its newest key, or to a new key once that key has had its renewals.
 func (c *claim) storeLocked(ctx context.Context, first, stored newestRecord) error {
 	r, key := record{Node: c.site.Node, Run: c.run, Count: c.file.Count}, stored.key
-	if r.Count-key.since >= renewalsPerKey && c.site.upgradeFinished() { // release 0.8 reads only the first key
+	if r.Count-key.since >= renewalsPerKey {
 		key.since = r.Count
 	}
 	err := r.write(ctx, c.objects, key)

@@ -21,11 +21,7 @@ type Site struct {
 	Dir, Rows string // Rows is Pebble's directory, which need not exist yet
 	Node      uint64
 	BootID    string // names this run of the kernel; may be empty
-	// UpgradeFinished reports whether no node can run release 0.8 any more. nil: that is unknown. It may wait for the disk.
-	UpgradeFinished func() bool
 }
-
-func (s Site) upgradeFinished() bool { return s.UpgradeFinished != nil && s.UpgradeFinished() }
 
 func (s Site) path(name string) string { return s.FS.PathJoin(s.Dir, DirName, name) }
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,20 +51,12 @@ func (n *node) age(renewals int) {
 	must(n.t, n.start())
 }
 
-func TestOwnerRecordMovesOnceTheUpgradeIsFinished(t *testing.T) {
+func TestOwnerRecordMovesToNewKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var finished atomic.Bool
 		n := newVersionedNode(t, 105)
-		n.site.UpgradeFinished = finished.Load
 		must(t, n.start())
 		n.cold(1, 100_000)
 		n.age(105)
-		if keys := n.bucket.Keys(tier.RenewalsDir); len(keys) > 0 {
-			t.Errorf("release 0.8 cannot find %q", keys)
-		}
-		wantError(t, n.Outage(), "too many versions")
-
-		finished.Store(true)
 		pass(time.Minute)
 		stale := n.snapshot()
 		n.age(210)
@@ -94,7 +85,6 @@ func TestOwnerRecordMovesOnceTheUpgradeIsFinished(t *testing.T) {
 
 func TestRecallDeletesAllKeysOfTheOwnerRecord(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
-		n.site.UpgradeFinished = func() bool { return true }
 		n.age(100)
 		before := n.bucket.Keys("")
 		must(t, n.SetRecall(true))

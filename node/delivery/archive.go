@@ -488,10 +488,10 @@ func (a *Archive) putReportLocked(ctx context.Context, report *archive.Report) e
 
 // owedCatalog returns the catalog if this life has not uploaded it for a cluster, and otherwise nil.
 func (a *Archive) owedCatalog(cluster string) *catalog.Snapshot {
-	records, finished := a.options.Catalog(), a.Core.UpgradeFinished()
+	records := a.options.Catalog()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !finished || records == a.cataloged && a.uploaded.Ring == cluster {
+	if records == a.cataloged && a.uploaded.Ring == cluster {
 		return nil
 	}
 	return records

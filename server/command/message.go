@@ -22,7 +22,7 @@ type publication struct {
 }
 
 // NewPublication returns a PUBLISH or an SPUBLISH as an operation for NewTransaction; nil for any other command. Its reply is OK, because
-// the client's node counts the subscribers. A body with such a command needs wire.FeatureLevel9.
+// the client's node counts the subscribers.
 func NewPublication(c Invocation) Op {
 	if c.Name != "publish" && c.Name != "spublish" || len(c.Args) != 3 {
 		return nil

@@ -25,7 +25,6 @@ import (
 //	message = shard u8 | channel | payload
 //
 // Counts are uvarints, and each string has its length before it. 128 is added to the pubsub.Copy if the hlc of the write follows.
-// Either hlc needs wire.FeatureLevel9.
 type effects struct {
 	events   []command.Event
 	messages []command.Message
@@ -173,7 +172,7 @@ func (t *Step) takeMessages() []command.Message {
 
 func (t *Step) publish(events []command.Event, messages []command.Message) {
 	if len(events)+len(messages) > 0 {
-		t.events.Publish(events, messages, push.Tag{Order: t.events.Sendable(t.batched.Order)})
+		t.events.Publish(events, messages, push.Tag{Order: t.batched.Order})
 	}
 }
 

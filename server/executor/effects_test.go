@@ -30,7 +30,7 @@ func TestHomeSendsTheStampOfAWrite(t *testing.T) {
 	for order, tail := range map[object.WriteOrder]string{{}: "", {At: 9, Spanning: true}: "\xff\x00\x00\x00\x00\x00\x00\x00\x09"} {
 		e := effects{messages: []command.Message{{Channel: []byte("c"), Payload: []byte("p")}}, tag: push.Tag{Order: order}}
 		b := e.appendOfHome(nil)
-		if want := "\x00\x01\x00\x01c\x01p" + tail; string(b) != want { // release 0.8 reads the form without a stamp
+		if want := "\x00\x01\x00\x01c\x01p" + tail; string(b) != want {
 			t.Errorf("the bytes are %q, want %q", b, want)
 		}
 		if got, rest, err := cutOfHome(append(b, "reply"...)); err != nil || string(rest) != "reply" || got.tag != e.tag {

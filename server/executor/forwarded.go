@@ -161,7 +161,7 @@ func (o *forwardedOp) effects() effects {
 		o.id, o.tagged = o.receiver.Events.NewTag(e.messages).ID, true
 	}
 	e.tag.ID = o.id
-	e.tag.Order = o.receiver.Events.Sendable(o.batched.Order)
+	e.tag.Order = o.batched.Order
 	return e
 }
 

@@ -132,8 +132,7 @@ func (tx *Transaction) PlanMessage(i int, facts *resp.Command, args [][]byte) {
 
 // carriesMessages reports whether the transaction's write publishes its messages. They then keep the order of the writes.
 func (tx *Transaction) carriesMessages() bool {
-	x := tx.x
-	return (tx.ordered || tx.HasScript()) && tx.writes() && (x.Topology.Standalone() || x.shared.opt.Events.UpgradeFinished())
+	return (tx.ordered || tx.HasScript()) && tx.writes()
 }
 
 // Route decides whether the transaction runs slot by slot. maySplit is false for a client that relies on all or nothing.

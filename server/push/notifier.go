@@ -119,12 +119,6 @@ func (n *Notifier) MessagesOf(op command.Op) []command.Message {
 // NotifyOp publishes the events of an operation. n may be nil.
 func (n *Notifier) NotifyOp(op command.Op) { n.Publish(n.EventsOf(op), nil, Tag{}) }
 
-// UpgradeFinished reports whether all members can read orders, and the messages of a transaction. n may be nil.
-func (n *Notifier) UpgradeFinished() bool {
-	x := n.exchange()
-	return x != nil && x.UpgradeFinished()
-}
-
 // exchange returns nil if n is nil, or has no hub.
 func (n *Notifier) exchange() *pubsub.Exchange {
 	if n == nil {
@@ -134,14 +128,6 @@ func (n *Notifier) exchange() *pubsub.Exchange {
 		return h.exchange
 	}
 	return nil
-}
-
-// Sendable returns an order if all members can read it, and else the zero order. n may be nil.
-func (n *Notifier) Sendable(order object.WriteOrder) object.WriteOrder {
-	if !n.UpgradeFinished() {
-		return object.WriteOrder{}
-	}
-	return order
 }
 
 // Open is pubsub.Exchange.Open. It returns nil if n publishes nothing. n may be nil.
@@ -172,7 +158,7 @@ type Tag struct {
 	// ID is random. The IDs of the events count up from it, and those of the messages count down. 0: there are no copies.
 	ID   uint64
 	Copy pubsub.Copy
-	// Order is a result of Notifier.Sendable.
+	// Order is that of the write.
 	Order object.WriteOrder
 }
 
@@ -244,7 +230,7 @@ func (n *Notifier) notify(name string, key object.KeyRef, tag Tag) {
 func (n *Notifier) Removed(r expiry.Removal) {
 	notify := func(class command.EventClass, name string) {
 		if n.Classes()&class != 0 {
-			n.notify(name, r.Key, Tag{Order: n.Sendable(r.Order)})
+			n.notify(name, r.Key, Tag{Order: r.Order})
 		}
 	}
 	switch r.Cause {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -133,17 +132,4 @@ func TestHeldEventsAreLimited(t *testing.T) {
 		h.receive(eventOf("k", "a"+half, 1, true), false)
 		h.wantAfter(0, "a b")
 	})
-}
-
-func TestOrderIsSentOnlyAfterTheUpgrade(t *testing.T) {
-	order, level := object.WriteOrder{At: 1, Contested: true}, wire.FeatureLevel8
-	var n Notifier
-	n.Attach(NewHub(pubsub.New(pubsub.Options{CommonLevel: func() wire.FeatureLevel { return level }})))
-	if got := n.Sendable(order); got != (object.WriteOrder{}) {
-		t.Errorf("before the upgrade: %v", got)
-	}
-	level = wire.FeatureLevel9
-	if got := n.Sendable(order); got != order {
-		t.Errorf("after the upgrade: %v", got)
-	}
 }

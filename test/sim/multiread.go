@@ -48,7 +48,7 @@ func (rs *multiReads) begin(t *task, keys []object.KeyRef) *multiRead {
 	r := &multiRead{task: t}
 	r.Read = multiread.Start(n.time(), rs, multiread.Options{
 		Self: n.id, Inc: n.inc, Ring: w.ringOf(n.target), Number: uint64(t.rec.id), Keys: keys, Level: t.rec.levels[0].Level, Timeout: t.rec.timeout,
-		SlotOf: layout.Slot, Sick: n.sick, Secret: &w.secret, AtomicReplies: true,
+		SlotOf: layout.Slot, Sick: n.sick, Secret: &w.secret,
 	})
 	rs.await(r)
 	return r

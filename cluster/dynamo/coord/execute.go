@@ -376,14 +376,14 @@ func (co *Coordinator) KeepGathered(op *inflight.Op) {
 }
 
 // EndIfStale reports whether another owner may have run writes since a write gathered, so that its rows are too old. The write has then
-// begun again, or has ended if its deadline has passed. bypasses is the current value for Op.Gather.Bypasses.
-func (co *Coordinator) EndIfStale(now timing.Time, op *inflight.Op, bypasses uint64) bool {
+// begun again, or has ended if its deadline has passed. stalls is the current value for Op.Gather.Stalls.
+func (co *Coordinator) EndIfStale(now timing.Time, op *inflight.Op, stalls uint64) bool {
 	switch {
 	case !op.Write || op.Gather.Read == nil || op.From != local.FromData:
 		return false
 	case now >= op.Deadline() && !co.ops.WaitsForBusy(now, op): // this node stood still
 		co.Expire(now, op)
-	case op.Gather.Bypasses != bypasses && co.Place.NeedsPermission(op.Req):
+	case op.Gather.Stalls != stalls && co.Place.NeedsPermission(op.Req):
 		co.dispatcher.BeginAgain(now, op)
 	default:
 		return false

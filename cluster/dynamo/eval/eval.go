@@ -46,7 +46,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	r.Exec.In.Alone, r.Exec.In.First = en.Alone, en.Place.First && !r.Exec.In.Bypass
 	r.Exec.In.MayDiverge = !en.Single && !en.Place.NeedsPermission(r) && !allAlive(en)
 	r.Exec.In.NewFirst = en.Place.NewFirst()
-	r.Exec.In.Ordered = isOrdered(r, en) && !r.Exec.In.Bypass
+	r.Exec.In.Ordered = r.InRegister() && !r.Exec.In.Bypass
 	r.Exec.In.Contested = en.Contested(r, hlc)
 	r.Exec.In.FollowsSpan = en.FollowsSpan(hlc)
 	changed := r.Exec.Step(r.Op, stamp, en.Host.Random())
@@ -75,11 +75,6 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 		}
 	}
 	return stamp, r.AdmitWrite(reads, !en.Single || en.Opts.Outbox.Archives()) // a record for the archive is like a message
-}
-
-// isOrdered returns object.Input.Ordered for a write that bypasses no transaction.
-func isOrdered(r *request.Call, en *local.Env) bool {
-	return r.InRegister() && (en.Place.First || en.Opts.UpgradeFinished())
 }
 
 // makeRecord sets the record of an evaluated write that has events for the feed. An error refuses the write.
@@ -122,7 +117,6 @@ func Events(r *request.Call, o *local.Options) (*outbox.Events, error) {
 func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
-	x.In.Upgrading = !o.UpgradeFinished()
 	x.In.MayPage, x.MayFill, x.In.LastValues = o.MayPage, fillAllowed, nil
 	if f := o.Outbox.Filter(); f != nil && f.ValueBytes > 0 {
 		x.In.LastValues = f
@@ -223,7 +217,7 @@ const ExploreTries = 8
 func Explore(r *request.Call, en *local.Env, reads *object.ReadSet) {
 	x := &r.Exec
 	prepare(r, en, reads)
-	x.In.Ordered = isOrdered(r, en) // a large removal reads other elements then
+	x.In.Ordered = r.InRegister() // a large removal reads other elements then
 	for range ExploreTries {
 		r.Steps.ReadOnly = true
 		err := en.LoadView(x, &r.Steps, r.Slot, reads, local.FromData)

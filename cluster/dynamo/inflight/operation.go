@@ -105,9 +105,9 @@ type gather struct {
 	HedgeAt    timing.Time // when to ask the nodes that were not asked; 0: never
 	OverBudget bool        // it was time to, and the budget did not allow it
 
-	Rows     []object.KeyState // by key: the rows in the replies, merged; nil while no reply differs from this node's rows
-	Digests  []uint64          // by node, then by key: digests of the rows of the nodes in Answered, but for NotCopied
-	Bypasses uint64            // permission.Bypasses when the operation began: if it has grown, rows may be too old
+	Rows    []object.KeyState // by key: the rows in the replies, merged; nil while no reply differs from this node's rows
+	Digests []uint64          // by node, then by key: digests of the rows of the nodes in Answered, but for NotCopied
+	Stalls  uint64            // permission.Stalls when the operation began: if it has grown, rows may be too old
 
 	Strings Strings
 

@@ -94,9 +94,6 @@ func (en *Env) IsPrimary() bool {
 	return en.Place.Leads() && en.PrimaryIndex() == en.Place.Self
 }
 
-// OffersWrites reports whether the first replica may run blind writes as tentative writes.
-func (en *Env) OffersWrites() bool { return en.Place.TwoDecide() && en.Opts.UpgradeFinished() }
-
 // BusyUntil is Options.BusyUntil, or 0 without that option.
 func (en *Env) BusyUntil(id object.NodeID) timing.Time {
 	if en.Opts.BusyUntil == nil {

@@ -142,8 +142,6 @@ type Options struct {
 	TimeConfirmed func() bool
 	// WallMillis returns the machine's clock, which dates the empty partitions of a node that does not know the time yet. It may be nil.
 	WallMillis func() int64
-	// CommonLevel gives the options their method UpgradeFinished.
-	wire.CommonLevel
 	// Receipts has the receipts that were kept; nil: no transaction is repeated.
 	Receipts ReceiptLog
 	// Outbox chooses the writes that get a record; nil: none does. The driver passes each stored batch to Outbox.Stored.

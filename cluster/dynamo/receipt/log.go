@@ -117,11 +117,7 @@ func NewSizedLog(now object.HLC, keep time.Duration, bytes int) *Log {
 // Keep copies the receipts of a write into the log.
 func (l *Log) Keep(m *wire.Write) {
 	if m.Receipt != nil {
-		first := m.Stamp.HLC
-		if m.Attempt > 0 && first != m.Last { // a 0.8 node has stamped it again, and some rows may be those of later writes
-			first = m.Last + 1
-		}
-		l.keep(m, m.Receipt, first)
+		l.keep(m, m.Receipt, m.Stamp.HLC)
 	}
 	if m.Commit != nil {
 		for i := range m.Commit.Receipts {

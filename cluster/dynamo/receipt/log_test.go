@@ -84,10 +84,8 @@ func TestReceiptClaimsNoStampOfAnotherWrite(t *testing.T) {
 		write             wire.Write
 		claims, committed bool
 	}{
-		"several commands":                  {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Receipt: &of}, claims: true},
-		"stamped again":                     {write: wire.Write{Stamp: object.Stamp{HLC: 12}, Attempt: 1, Receipt: &of}, claims: true},
-		"stamped again after a later write": {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Attempt: 1, Receipt: &of}},
-		"a member of a batch":               {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Commit: &wire.Commit{Receipts: []wire.Receipt{of}}}, committed: true},
+		"several commands":    {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Receipt: &of}, claims: true},
+		"a member of a batch": {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Commit: &wire.Commit{Receipts: []wire.Receipt{of}}}, committed: true},
 	} {
 		l := NewLog(0, time.Second)
 		c.write.Stamp.Node, c.write.Last = 3, 12

@@ -124,7 +124,7 @@ func (t *Trail) follow(from object.NodeID, m *wire.Write) {
 		return
 	}
 	p.receipt = m.Last
-	p.open.add(openWrite{m.ID, m.Asker, m.Attempt, m.Previous, m.Last}, &s.spares)
+	p.open.add(openWrite{m.ID, m.Asker, m.Previous, m.Last}, &s.spares)
 }
 
 // Sent notes a message that this node sends. Only its answers to writes matter.
@@ -138,7 +138,7 @@ func (t *Trail) Sent(to object.NodeID, m wire.Message) {
 	p := s.peerLocked(in, to)
 	open := p.open.all()
 	at := slices.IndexFunc(open, func(w openWrite) bool {
-		return w.id == reply.ID && w.asker == reply.Asker && w.attempt == reply.Attempt
+		return w.id == reply.ID && w.asker == reply.Asker
 	})
 	switch {
 	case at < 0:
@@ -244,7 +244,6 @@ func (s *shard) frontLocked(in *partition, id object.NodeID) *peer {
 type openWrite struct {
 	id             uint64
 	asker          object.Incarnation
-	attempt        uint8
 	previous, last object.HLC // previous is never 0
 }
 

@@ -83,7 +83,7 @@ func (t *transaction) Execute(now timing.Time, op *inflight.Op) error {
 		tx.dispatcher.BeginAgain(now, op) // it had its keys before the pause
 		return nil
 	}
-	if ended := tx.co.EndIfStale(now, op, tx.permission.Bypasses()); ended {
+	if ended := tx.co.EndIfStale(now, op, tx.permission.Stalls()); ended {
 		return nil
 	}
 	if err := tx.co.Merge(op); err != nil {

@@ -58,8 +58,8 @@ type Dispatcher interface {
 
 // Permission is this node's right to run the writes of the partition.
 type Permission interface {
-	// Bypasses grows when another owner may have run writes without this node's permission, and LossCount when this node loses a permission.
-	Bypasses() uint64
+	// Stalls grows when this node has stood still while another owner may have run writes, and LossCount when this node loses a permission.
+	Stalls() uint64
 	LossCount() uint64
 	// Defers reports whether other owners wait for this node's writes to end.
 	Defers() bool

@@ -202,7 +202,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 		return
 	}
 	t.Granted, op.Reads.Blind = true, false
-	stateOf(op).ballot, op.Gather.Bypasses = tx.leader.proposer.Ballot(), tx.permission.Bypasses()
+	stateOf(op).ballot, op.Gather.Stalls = tx.leader.proposer.Ballot(), tx.permission.Stalls()
 	if summaries {
 		op.Gather.Summaries, op.Reads.Elements = true, request.WithCounts(nil, len(op.Reads.Keys))
 	}

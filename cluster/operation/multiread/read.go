@@ -54,8 +54,6 @@ type Options struct {
 	Sick func(object.NodeID) bool
 	// Secret is that of object.Input.
 	Secret *object.Secret
-	// AtomicReplies says that each peer answers a guarded request with the rows of one instant.
-	AtomicReplies bool
 }
 
 const (

@@ -27,7 +27,7 @@ type recheck struct {
 func (r *Read) Recheck(now timing.Time, ran bool) {
 	r.index()
 	// If a single peer has answered for one instant, and this node has had the same rows before and after, a majority had them at that instant.
-	ownOnly := r.opt.AtomicReplies && !ran && r.asked <= 1 && r.recheck.passes == 0
+	ownOnly := !ran && r.asked <= 1 && r.recheck.passes == 0
 	r.recheck = recheck{passes: r.recheck.passes + 1, steady: r.recheck.givenUp, ownOnly: ownOnly}
 	for i := range r.slots {
 		s := &r.slots[i]

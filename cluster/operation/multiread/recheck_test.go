@@ -65,14 +65,12 @@ func TestRecheckAsksPeersUnlessOneHasAnswered(t *testing.T) {
 	}{
 		"one peer":             {nodes: 3, keys: 10, set: func(*rig) {}},
 		"an operation has run": {nodes: 3, keys: 10, set: func(*rig) {}, ran: true, asks: true},
-		"peers of release 0.8": {nodes: 3, keys: 10, set: func(g *rig) { g.AtomicReplies = false }, asks: true},
 		"two peers at ALL":     {nodes: 3, keys: 10, set: func(g *rig) { g.Level = quorum.All }, asks: true},
 		"several peers":        {nodes: 5, keys: 100, set: func(*rig) {}, asks: true},
 		"two windows":          {nodes: 3, keys: windowKeys + 2, set: func(*rig) {}, asks: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newRig(t, c.nodes, c.keys)
-			g.AtomicReplies = true
 			c.set(g)
 			confirmed, requests := g.recheck(g.firstPass(t), c.ran)
 			if !confirmed || (requests > 0) != c.asks {
@@ -85,7 +83,6 @@ func TestRecheckAsksPeersUnlessOneHasAnswered(t *testing.T) {
 // The first Recheck may have spanned an operation, or the caller has run one since. So the peer's first reply no longer has the snapshot's instant.
 func TestOnlyTheFirstRecheckSparesThePeer(t *testing.T) {
 	g := newRig(t, 3, 10)
-	g.AtomicReplies = true
 	r := g.firstPass(t)
 	g.change(0)
 	if confirmed, requests := g.recheck(r, false); confirmed || requests != 0 {

@@ -96,7 +96,7 @@ func (rs *Reader) Usable() bool { return !rs.View.Alone() && !rs.View.Sick(rs.Vi
 func (rs *Reader) Begin(m *Read, now timing.Time, o multiread.Options) {
 	o.Self, o.Inc, o.Ring, o.DC, o.Timeout = rs.View.ID, rs.View.Inc, rs.View.Ring(), rs.View.DC, rs.View.Timeout
 	o.HasRoom, o.Sick = rs.hasRoom, rs.sick
-	o.Secret, o.AtomicReplies = rs.secret, rs.View.UpgradeFinished()
+	o.Secret = rs.secret
 	// There is room for two rounds, and for the late replies of the previous window. A further reply counts as lost.
 	m.of, m.replies = rs, make(chan multiReply, 4*min(len(o.Ring.Members()), len(o.Keys)*o.Ring.Replicas()))
 	rs.mu.Lock()

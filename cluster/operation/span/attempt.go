@@ -87,8 +87,8 @@ func (a *attempt) run() error {
 // evaluate locks all that the operation is known to read, and runs it once. It reports whether that evaluation counts.
 func (a *attempt) evaluate(likely []object.KeyRef) (counts bool, err error) {
 	reads := a.assembly.Reads()
-	a.overwrites = onlyOverwrites(&reads, a.Options) && a.Options.UpgradeFinished()
-	a.heads = reads.HeadsSuffice() && !reads.Open && a.Options.UpgradeFinished()
+	a.overwrites = onlyOverwrites(&reads, a.Options)
+	a.heads = reads.HeadsSuffice() && !reads.Open
 	a.unread = a.overwrites && reads.OnlyOverwrites() && a.Home == nil // a batch on hot keys may take further members
 	wants := wantsOf(&reads, 0)
 	if err := a.borrow(wants, likely); err != nil {

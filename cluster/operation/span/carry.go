@@ -43,7 +43,7 @@ func (c *committer) carry(calls []*Call) (left []*Call) {
 	}
 	s.template.Delay, s.template.Last = calls[0].Step.Delay, calls[0].Step.Last
 	x := exchange{stepper: s, calls: calls, patience: votePatience, followerPatience: votePatience}
-	x.early = c.Options.UpgradeFinished() && slices.ContainsFunc(calls, s.syncsElsewhere)
+	x.early = slices.ContainsFunc(calls, s.syncsElsewhere)
 	var primaries []object.NodeID
 	for _, call := range calls {
 		if id := s.primary(call.Slot); !slices.Contains(primaries, id) {

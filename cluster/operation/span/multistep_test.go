@@ -177,20 +177,16 @@ func TestCarriedVotes(t *testing.T) {
 	}
 }
 
-// The node is no replica, so the primaries reply before their votes are durable. Release 0.8 cannot decode such steps.
+// The node is no replica, so the primaries reply before their votes are durable.
 func TestEarlyVotesNeedConfirming(t *testing.T) {
 	others, err := ring.Build([]ring.Node{{ID: 2, Weight: 1}, {ID: 3, Weight: 1}, {ID: 4, Weight: 1}}, ring.Options{Replicas: 3, SlotsPerPartition: slotsPerPartition()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, c := range map[string]struct {
-		declined, script string
-		level            wire.FeatureLevel
-	}{
-		"all are confirmed": {"", "", wire.FeatureLevel9},
-		"a prepared entry":  {"confirm 2 at primary", "prepare 2 = enough", wire.FeatureLevel9},
-		"the decision":      {"confirm 1 at primary", "commit 1", wire.FeatureLevel9},
-		"during an upgrade": {"confirm 2 at primary", "", wire.FeatureLevel9 - 1},
+	for name, c := range map[string]struct{ declined, script string }{
+		"all are confirmed": {"", ""},
+		"a prepared entry":  {"confirm 2 at primary", "prepare 2 = enough"},
+		"the decision":      {"confirm 1 at primary", "commit 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := &scriptedCourier{scriptedHost: newScriptedHost(t, c.script), ring: others, declined: c.declined, carries: true}
@@ -198,7 +194,6 @@ func TestEarlyVotesNeedConfirming(t *testing.T) {
 			tx := transactionOf(op)
 			tx.Op, tx.Detach = compoundOp{op}, func(_ []*Call, then func(Host)) { then(h) }
 			tx.Options.SyncTransactions = func() bool { return true }
-			tx.Options.CommonLevel = func() wire.FeatureLevel { return c.level }
 			if err := tx.Run(h); err != nil {
 				t.Error(err)
 			}

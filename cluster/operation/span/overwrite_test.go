@@ -130,18 +130,6 @@ func TestOverwriteOfALockedKeyNeedsNoGather(t *testing.T) {
 	}
 }
 
-// Release 0.8 cannot decode the steps of an overwrite.
-func TestOverwriteDuringAnUpgrade(t *testing.T) {
-	tx, _, h := overwriteAtOnePrimary(t, "")
-	tx.Options.CommonLevel = func() wire.FeatureLevel { return wire.FeatureLevel9 - 1 }
-	if err := tx.Run(h); err != nil {
-		t.Fatal(err)
-	}
-	if slices.Max(h.kinds) > wire.SlotVote || !slices.Contains(h.kinds, wire.SlotCompare) || h.heads {
-		t.Errorf("the steps have the kinds %v, and Heads is %v", h.kinds, h.heads)
-	}
-}
-
 // A third attempt needs the age of the first, which only a Call carries.
 func TestOverwriteGetsASecondAttemptByMultiSteps(t *testing.T) {
 	const lost = "prepare 2 = lost\n post release 1, release 2\n"

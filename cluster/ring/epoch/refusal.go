@@ -9,7 +9,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 )
 
-// deadError refuses a plan that would wait for dead nodes. It travels as text, because release 0.8 rejects an Outcome with new fields.
+// deadError refuses a plan that would wait for dead nodes. It travels as text.
 type deadError struct {
 	nodes   string  // their addresses and ids
 	remedy  Command // takes them out, and would be accepted now; without changes if there is no such command

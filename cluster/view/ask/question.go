@@ -112,7 +112,7 @@ const (
 	Readable Question = nested | 97
 	// Load: a question of package bulkload -> a page of stored rows
 	Load Question = nested | 112
-	// Snapshot: a step of a snapshot -> its result. Package cluster/snapshot has the bytes. It needs UpgradeFinished.
+	// Snapshot: a step of a snapshot -> its result. Package cluster/snapshot has the bytes.
 	Snapshot Question = nested | 113
 	// WaitKey: key hash u64, of a key that a client of the asking node waits for. It gets no answer.
 	// An empty body says that the node announces further keys only to their replicas.

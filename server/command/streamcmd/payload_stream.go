@@ -110,20 +110,19 @@ func importStream(in *object.Input, m *object.Mutation, v *rdb.Value) {
 	}
 }
 
-// importGroup writes a group. During an upgrade, the stand-in for released entries becomes an ordinary consumer.
+// importGroup writes a group. The entries of the stand-in consumer become released entries.
 func importGroup(in *object.Input, m *object.Mutation, from *rdb.Group) {
 	g := stream.NewGroup(from.Name, in.Rand, stream.ID(from.LastID), from.EntriesRead)
 	m.SetElement(0, stream.GroupSub(g.Name), g.Value())
-	releases := func(c *rdb.Consumer) bool { return c.IsStandIn() && !in.Upgrading }
 	for _, consumer := range from.Consumers {
-		if !releases(&consumer) {
+		if !consumer.IsStandIn() {
 			c := stream.Consumer{Name: consumer.Name, Seen: consumer.SeenAt, Active: consumer.ActiveAt}
 			m.SetElement(0, g.ConsumerSub(c.Name), c.Value())
 		}
 	}
 	for _, pending := range from.Pending {
 		p := stream.Pending{ID: stream.ID(pending.ID), Deliveries: int64(pending.Deliveries)}
-		if owner := &from.Consumers[pending.Consumer]; releases(owner) {
+		if owner := &from.Consumers[pending.Consumer]; owner.IsStandIn() {
 			p.Released, p.Turn = true, stream.Turn{Clock: in.Stamp.HLC}
 			m.SetElement(0, g.TimedSub(&p), nil)
 		} else {

@@ -11,8 +11,6 @@ import (
 
 // XREADGROUP CLAIM finds the entries that have been idle for longest by the group's timed rows. See docs/design/streams.md#idle-entries.
 
-const errUpgrading resp.Error = "ERR XNACK and XREADGROUP CLAIM are refused until the upgrade from 0.8 is finished; see rondo status"
-
 const (
 	// timedAtOnce is how many pending entries one read checks for a missing timed row, or marks as deleted.
 	timedAtOnce = 1000

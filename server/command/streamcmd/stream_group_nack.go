@@ -38,11 +38,8 @@ func parseNack(args [][]byte, db uint8) (command.Op, resp.Value) {
 	n := &nack{deliveries: -1}
 	bad := n.parse(args[3:])
 	return onGroup(args[1:], db, noKeyOrGroup, func(g *group) resp.Value {
-		switch {
-		case bad != "":
+		if bad != "" {
 			return bad.Value()
-		case g.In.Upgrading:
-			return errUpgrading.Value()
 		}
 		return resp.Int(n.release(g))
 	}).WithEntries(), resp.Value{}

@@ -47,9 +47,6 @@ func (r *StreamRead) Delivers(i int) bool {
 }
 
 func (o *readGroup) eval(s *command.Seeking) resp.Value {
-	if o.Claims && s.In.Upgrading {
-		return errUpgrading.Value()
-	}
 	var found []resp.Value
 	for i, name := range o.StreamRead.Keys {
 		r := command.KeyRows{Seeking: s, Key: o.At(i)}

@@ -48,7 +48,6 @@ func (l *Ledger) TakeNews() []byte {
 
 // Addresses returns the message with all addresses that have fetched a map, for Merge after a restart. It omits their maps, because a
 // restore changes the ids of the nodes. The message is nil unless an address was added since the call that has returned the version since.
-// Release 0.8 would misread the message.
 func (l *Ledger) Addresses(since uint64) (message []byte, version uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

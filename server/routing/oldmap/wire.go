@@ -39,7 +39,7 @@ type report struct {
 	lacked    []object.NodeID // by any map that the host has fetched there
 	promoted  []object.NodeID // after the version of the host's oldest Connection
 	listed    bool            // the host has listed the node's keys under the present map, at least grace ago
-	// unknownMap says that the host has fetched a map before all nodes restarted. It is never set before the upgrade is finished.
+	// unknownMap says that the host has fetched a map before all nodes restarted.
 	unknownMap bool
 	omissions  []omission
 	routed     []object.NodeID // the primaries whose slots the host has lately sent to the node

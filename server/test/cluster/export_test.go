@@ -232,12 +232,12 @@ func (v watchedSnapshot) Close() error {
 const watchedKeys = 50
 
 // startWatched starts three nodes with watchedKeys hashes of two fields.
-func startWatched(t *testing.T, level wire.CommonLevel) (*servertest.Cluster, *[3]watchedStore) {
+func startWatched(t *testing.T) (*servertest.Cluster, *[3]watchedStore) {
 	stores := new([3]watchedStore)
 	w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, ChangeNode: func(o *cluster.Options) {
 		s := &stores[o.ID-1]
 		s.Store = o.Store
-		o.Store, o.Disks, o.CommonLevel = s, s, level
+		o.Store, o.Disks = s, s
 	}})
 	c := w.Dial(0)
 	for i := range watchedKeys {
@@ -299,7 +299,7 @@ func wantOpenSnapshots(t *testing.T, stores *[3]watchedStore, want ...int64) {
 func TestSnapshotOutlastsWritesAndANode(t *testing.T) {
 	for dead := 1; dead < 3; dead++ {
 		synctest.Test(t, func(t *testing.T) {
-			w, stores := startWatched(t, nil)
+			w, stores := startWatched(t)
 			c, large := w.Dial(0), 0
 			for ; large < 30; large++ { // it has several pages, and the first slot
 				c.Want(":1", "HSET", "{3560}large", strconv.Itoa(large), strings.Repeat("v", 100_000))
@@ -329,7 +329,7 @@ func TestSnapshotOutlastsWritesAndANode(t *testing.T) {
 
 func TestSnapshotsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, stores := startWatched(t, nil)
+		w, stores := startWatched(t)
 		stores[0].full.Store(true)
 		r := takeSnapshot(t, w.Nodes[0])
 		stores[1].full.Store(true)
@@ -351,7 +351,7 @@ func TestSnapshotsAreLimited(t *testing.T) {
 
 func TestExportWithoutAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, stores := startWatched(t, nil)
+		w, stores := startWatched(t)
 		cut := func(from, to object.NodeID, _ wire.Message) bool { return from*to == 3 }
 		w.Lose.Store(&cut)
 		if _, err := exportAt(w.Servers[0], "QUORUM"); err == nil || !strings.Contains(err.Error(), "still reaches it") {
@@ -365,15 +365,6 @@ func TestExportWithoutAPause(t *testing.T) {
 		}
 		if keys := mustExport(t, w.Servers[0], "ONE"); len(keys) != watchedKeys {
 			t.Errorf("the rescue has %d keys", len(keys))
-		}
-	})
-}
-
-func TestExportDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w, stores := startWatched(t, func() wire.FeatureLevel { return wire.FeatureLevel8 })
-		if keys := mustExport(t, w.Servers[0], "QUORUM"); len(keys) != watchedKeys || stores[1].taken.Load() > 0 {
-			t.Errorf("%d keys, and %d snapshots at another node", len(keys), stores[1].taken.Load())
 		}
 	})
 }

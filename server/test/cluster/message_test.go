@@ -1,12 +1,10 @@
 package cluster_test
 
 import (
-	"bytes"
 	"fmt"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -288,37 +286,6 @@ func TestPlainWritePublishesAfterItsLevel(t *testing.T) {
 			c.Do("PUBLISH", "news", "end")
 			if got := nextPayloads(subscriber, 1); got != "end" {
 				t.Fatalf("the write of a client at node %d has published %s", i, got)
-			}
-		}
-	})
-}
-
-func TestMessagesBeforeTheUpgradeIsFinished(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const lastNoticeOfOld, ofPartition, message, stamped = 5, 64, 4, 16
-		level := func() peerwire.FeatureLevel { return peerwire.FeatureLevel8 }
-		w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, ChangeNode: func(o *cluster.Options) { o.CommonLevel = level }}).Settled()
-		var unreadable atomic.Int64
-		w.Lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool {
-			switch m := m.(type) {
-			case *peerwire.Forward:
-				if bytes.Contains(m.Body, []byte("\x07publish")) {
-					unreadable.Add(1)
-				}
-			case *peerwire.Notice:
-				if m.What > lastNoticeOfOld && m.What < ofPartition || m.What == message && m.Body[0] >= stamped {
-					unreadable.Add(1)
-				}
-			}
-			return false
-		}))
-		c, subscriber := w.Dial(0), w.Dial(1)
-		subscriber.Do("SUBSCRIBE", "news")
-		for _, other := range []string{w.TagAt(2), w.TagAt(1)} {
-			c.Exec("INCR "+w.TagAt(2), "INCR "+other, "PUBLISH news a")
-			c.Do("EVAL", "redis.call('incr',KEYS[1]) redis.call('incr',KEYS[2]) redis.call('publish','news','b')", "2", w.TagAt(2), other)
-			if got := nextPayloads(subscriber, 2); got != "a b" || unreadable.Load() != 0 {
-				t.Errorf("the subscriber has got %q, and release 0.8 could not read %d messages", got, unreadable.Load())
 			}
 		}
 	})

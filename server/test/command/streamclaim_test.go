@@ -10,8 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster"
-	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -243,25 +241,5 @@ func TestDestroyedGroupLeavesNoTimedRows(t *testing.T) {
 		if got, want := size("; XNACK s g FAIL IDS 1 1"), size(""); got != want {
 			t.Errorf("the stream has %d bytes, want %d", got, want)
 		}
-	})
-}
-
-// Release 0.8 can read neither a released entry nor a timed group.
-func TestNoClaimBeforeTheUpgradeIsFinished(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		finished := servertest.NewServer(t).DialForward()
-		finished.Pipelined(threePending + "; XNACK s g FAIL IDS 1 1")
-		level := func() peerwire.FeatureLevel { return peerwire.FeatureLevel8 }
-		w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, ChangeNode: func(o *cluster.Options) { o.CommonLevel = level }})
-		c := w.Settled().Dial(0)
-		c.Want("OK", "RESTORE", "{c}", "0", finished.Do("DUMP", "s").Str)
-		for way, run := range []servertest.Runner{servertest.Plainly, servertest.InMulti, inScript, inTwoSlots} {
-			for _, got := range run(c, strings.Fields("XNACK {c} g FAIL IDS 1 2"), strings.Fields("XREADGROUP GROUP g y CLAIM 0 STREAMS {c} >")) {
-				if !got.IsError() || !strings.Contains(got.Str, "until the upgrade") {
-					t.Errorf("way %d: %s", way, servertest.Show(got))
-				}
-			}
-		}
-		c.Want(`[:3 "1-0" "3-0" [["(released)" "1"] ["x" "2"]]]`, "XPENDING", "{c}", "g")
 	})
 }
