@@ -40,7 +40,7 @@
 //	'm' 09          the redo records of large batches (bundle.go)
 //
 // Open verifies before it changes anything, in this order: lock; identity; format of the rows; manifest and live logs, record by
-// record; marker row, through a read-only open. Then it opens Pebble and takes a new incarnation.
+// record; marker row, through a read-only open. Then it raises an earlier format, opens Pebble and takes a new incarnation.
 //
 // The goroutines of a Store end in Close: runSync syncs the log, checks the disk and whether files can be made; moveMark
 // moves the high-water mark; runFlush flushes the write buffer, and RunSort sorts its long slots; the reclaimer,

@@ -47,17 +47,12 @@ type identity struct {
 	Boot        uint64         // hash of the kernel's boot id, 0 = unknown
 	Durability  Durability
 	Flags       uint8
-	Finished    bool // the slot has format upgrade.Latest, and otherwise upgrade.Unfinished
 	Sides       bool // the side rows match the data rows
 }
 
 func (id *identity) appendTo(dst []byte) []byte {
 	b := append(make([]byte, 0, slotLen), identityMagic[:]...)
-	format := uint32(upgrade.Unfinished)
-	if id.Finished {
-		format = upgrade.Latest
-	}
-	b = binary.BigEndian.AppendUint32(b, format)
+	b = binary.BigEndian.AppendUint32(b, upgrade.Latest)
 	b = binary.BigEndian.AppendUint32(b, slotLen)
 	for _, v := range [...]uint64{
 		id.Seq, uint64(id.Node), id.Secret.K0, id.Secret.K1, uint64(id.Incarnation), uint64(id.Ceiling),
@@ -79,12 +74,12 @@ var (
 	errBlank = errors.New("nothing was written to it")
 )
 
-// parseIdentity reads one slot. newer is the format of a slot that a later version of Rondo has written, else 0.
-func parseIdentity(b []byte) (id identity, newer uint32, err error) {
+// parseIdentity reads one slot, and returns its format. It also returns a format above upgrade.Latest, together with an error.
+func parseIdentity(b []byte) (id identity, format uint32, err error) {
 	if len(b) < slotLen || [8]byte(b[:8]) != identityMagic {
 		return id, 0, errSlot
 	}
-	format := binary.BigEndian.Uint32(b[8:])
+	format = binary.BigEndian.Uint32(b[8:])
 	if format > upgrade.Latest {
 		return id, format, errSlot
 	}
@@ -99,10 +94,10 @@ func parseIdentity(b []byte) (id identity, newer uint32, err error) {
 		Seq: u(0), Node: object.NodeID(u(1)), Secret: object.Secret{K0: u(2), K1: u(3)},
 		Incarnation: object.Incarnation(u(4)), Ceiling: object.HLC(u(5)),
 		Mark: u(6), Synced: logfs.Position{Num: u(7), Offset: u(8)}, Boot: u(9),
-		Durability: Durability(b[96]), Flags: b[97], Sides: b[98] == 1, Finished: format == upgrade.Latest,
+		Durability: Durability(b[96]), Flags: b[97], Sides: b[98] == 1,
 		First: binary.BigEndian.Uint64(b[100:]),
 	}
-	return id, 0, nil
+	return id, format, nil
 }
 
 // identityFile keeps the identity in two slots that are written in turn. Each write is one write in place and one fsync. A new
@@ -111,6 +106,8 @@ type identityFile struct {
 	latch *logfs.Latch
 	// damaged is set when one of two slots that should both be there could not be read.
 	damaged bool
+	// format is that of the latest slot when the file was opened. Each update writes upgrade.Latest.
+	format uint32
 	// wanted is a ceiling that the next update stores, whoever makes it; 0: none.
 	wanted atomic.Uint64
 
@@ -147,16 +144,16 @@ func (f *identityFile) load(name string) error {
 			return fmt.Errorf("engine: read %s: %w", name, err)
 		}
 		blank = blank && len(bytes.TrimLeft(b, "\x00")) == 0
-		id, newer, err := parseIdentity(b)
-		if newer != 0 {
-			return &damage.NewerFormatError{Path: name, Found: newer, Known: upgrade.Latest}
+		id, format, err := parseIdentity(b)
+		if format > upgrade.Latest {
+			return &damage.NewerFormatError{Path: name, Found: format, Known: upgrade.Latest}
 		}
 		if err != nil {
 			continue
 		}
 		good++
 		if id.Seq >= f.cur.Seq {
-			f.cur = id
+			f.cur, f.format = id, format
 		}
 	}
 	if blank {
@@ -177,7 +174,7 @@ func createIdentity(fs vfs.FS, dir string, id identity, l *logfs.Latch) (*identi
 		return nil, fmt.Errorf("engine: create %s: %w", name, err)
 	}
 	_ = restrict(fs, name) // before it holds the secret. Open logs a mode that cannot be changed
-	f := &identityFile{f: file, latch: l, cur: id}
+	f := &identityFile{f: file, latch: l, cur: id, format: upgrade.Latest}
 	for range 2 {
 		if err := f.update(func(*identity) {}); err != nil {
 			return nil, errors.Join(err, file.Close())
@@ -307,20 +304,3 @@ func (s *Store) HasRows() (some bool, err error) {
 	}
 	return false, nil
 }
-
-// FinishUpgrade durably gives the directory the format upgrade.Latest, so that release 0.8 refuses it. A new directory does not have that
-// format, because its node may join a cluster that has not finished its upgrade.
-func (s *Store) FinishUpgrade() error { return s.setFinished(true) }
-
-// ForgetUpgrade undoes FinishUpgrade. REQUIRES: the store has no rows.
-func (s *Store) ForgetUpgrade() error { return s.setFinished(false) }
-
-func (s *Store) setFinished(finished bool) error {
-	if s.id.get().Finished == finished {
-		return nil
-	}
-	return s.id.update(func(id *identity) { id.Finished = finished })
-}
-
-// UpgradeFinished reports whether the directory has the format upgrade.Latest.
-func (s *Store) UpgradeFinished() bool { return s.id.get().Finished }

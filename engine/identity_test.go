@@ -1,7 +1,9 @@
 package engine
 
 import (
+	"bytes"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/damage"
+	"github.com/rondokv/rondo/engine/layout"
 	"github.com/rondokv/rondo/engine/upgrade"
 )
 
@@ -223,20 +226,68 @@ func TestInterruptedFirstStart(t *testing.T) {
 	}
 }
 
-// A start raises an older format to that of release 0.8. Only FinishUpgrade raises it further, and no start lowers it.
+// formatOf returns the highest format in the identity file, which decides whether an earlier release opens the store.
+func formatOf(t *testing.T, dir string) byte {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(dir, identityName))
+	noError(t, err)
+	return max(b[11], b[slotStride+11])
+}
+
+// setFormat gives both slots of a closed store another format.
+func setFormat(t *testing.T, dir string, format byte) {
+	t.Helper()
+	name := filepath.Join(dir, identityName)
+	b, err := os.ReadFile(name)
+	noError(t, err)
+	for _, slot := range [][]byte{b, b[slotStride:]} {
+		slot[11] = format
+		copy(slot, layout.AppendCRC(bytes.Clone(slot[:slotLen-4])))
+	}
+	noError(t, os.WriteFile(name, b, 0o600))
+}
+
 func TestFormatIsRaised(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	noError(t, os.CopyFS(dir, os.DirFS("testdata/format1")))
-	for i, want := range []byte{15, 15, 16, 16} {
+	s := mustOpen(t, dir, small(Options{}))
+	if got := formatOf(t, dir); got != upgrade.Latest {
+		t.Errorf("the open store has format %d", got)
+	}
+	noError(t, s.Close())
+}
+
+func TestRefusedUpgradeChangesNothing(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		format       byte
+		stored, held bool
+	}{{15, false, false}, {15, true, true}, {16, true, false}} {
+		dir := t.TempDir()
 		s := mustOpen(t, dir, small(Options{}))
-		if i == 2 {
-			noError(t, s.FinishUpgrade())
+		node, _, _ := s.Identity()
+		if c.stored {
+			noError(t, s.SaveState(upgrade.HoldState, []byte{1}))
 		}
-		b, err := os.ReadFile(filepath.Join(dir, identityName))
-		noError(t, errors.Join(err, s.Close()))
-		if got := max(b[11], b[slotStride+11]); got != want {
-			t.Errorf("start %d: format %d, want %d", i, got, want)
+		noError(t, s.Close())
+		setFormat(t, dir, c.format)
+		before := contentsOf(t, dir)
+
+		var asked upgrade.Older
+		errRefused := errors.New("refused")
+		refusing := small(Options{MayUpgrade: func(old upgrade.Older) error {
+			asked = old
+			return errRefused
+		}})
+		_, err := Open(dir, refusing)
+		if want := (upgrade.Older{Format: int(c.format), Node: node, Held: c.held}); asked != want || !errors.Is(err, errRefused) {
+			t.Errorf("%+v: asked about %+v: %v", c, asked, err)
 		}
+		if !maps.Equal(before, contentsOf(t, dir)) {
+			t.Errorf("%+v: the refused start has changed files", c)
+		}
+		noError(t, mustOpen(t, dir, small(Options{})).Close())
+		noError(t, mustOpen(t, dir, refusing).Close()) // the latest format needs no consent
 	}
 }

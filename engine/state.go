@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine/layout"
 )
@@ -65,4 +67,20 @@ func (s *Store) LoadState(name string) ([]byte, error) {
 		return nil, s.damage.Quarantine(savedKey(name), errors.New("bad checksum"))
 	}
 	return v[:len(v):len(v)], nil
+}
+
+// hasState reports whether the closed Pebble directory rows has a value under name.
+func hasState(rows string, readOnly *pebble.Options, name string) (bool, error) {
+	db, err := pebble.Open(rows, readOnly)
+	if err != nil {
+		return false, err
+	}
+	_, value, err := db.Get(savedKey(name))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return false, db.Close()
+	}
+	if err == nil {
+		err = value.Close()
+	}
+	return err == nil, errors.Join(err, db.Close())
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/damage"
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/internal/machine/sizing"
 	"github.com/rondokv/rondo/node/eraser"
 	"github.com/rondokv/rondo/node/peerclients"
@@ -318,6 +319,7 @@ func engineOptions(cfg conf.Config, sizes sizing.Sizes, log *slog.Logger, ended 
 		DiskReserve:     sizes.DiskReserve,
 		MaxOpenFiles:    sizes.OpenTables,
 		AcceptDataLoss:  cfg.AcceptDataLoss,
+		MayUpgrade:      func(old upgrade.Older) error { return cfg.CheckUpgrade(old.Held) },
 		Secret:          InitialSecret(cfg),
 		OnFatal:         func(err error) { ended <- err },
 		Log:             func(msg string) { log.Info("store", "message", msg) },

@@ -17,7 +17,7 @@ type FinishUpgradeReply struct {
 
 // Upgrade is an unfinished upgrade, with the ids of the nodes for which it waits.
 type Upgrade struct {
-	Old    []string `json:"old,omitempty"`  // they run release 0.8
+	Old    []string `json:"old,omitempty"`  // they run an earlier release
 	Down   []string `json:"down,omitempty"` // their release is unknown
 	Manual bool     `json:"manual"`         // false: the upgrade finishes by itself
 }
@@ -28,7 +28,7 @@ const runFinish = "rondo admin ring finish-upgrade"
 func (p *Ring) UpgradeObstacles() string {
 	var sentences []string
 	if old := p.Upgrade.Old; len(old) > 0 {
-		sentences = append(sentences, english.PluralWord(len(old), "Node ", "Nodes ")+p.labels(old)+english.PluralWord(len(old), " runs", " run")+" 0.8.")
+		sentences = append(sentences, english.PluralWord(len(old), "Node ", "Nodes ")+p.labels(old)+english.PluralWord(len(old), " runs", " run")+" an earlier release.")
 	}
 	if down := p.Upgrade.Down; len(down) > 0 {
 		sentences = append(sentences, "The finish needs "+p.labels(down)+", which "+english.PluralWord(len(down), "is", "are")+" down.")
@@ -43,15 +43,10 @@ func (j *judgement) upgrade() {
 	if u == nil {
 		return
 	}
-	j.find(Healthy, strings.TrimSpace("The upgrade is unfinished, so the data can still go back to 0.8. "+j.p.UpgradeObstacles()), "")
+	j.find(Healthy, strings.TrimSpace("The upgrade is unfinished. "+j.p.UpgradeObstacles()), "")
 	if u.Manual {
 		j.find(Healthy, "When you no longer need to go back, finish the upgrade with "+runFinish+".", "")
 	} else {
-		j.find(Healthy, "No node has upgrade.finish: manual, so the upgrade finishes by itself when all members run this release.", "")
-	}
-	j.find(Healthy, "These features wait for the finish: overwrites that do not wait for the disk, XNACK and XREADGROUP CLAIM.", "")
-	j.find(Healthy, "These fixes wait: short SCAN cursors, users and earlier backups after a restore, and tiers in buckets with versioning.", "")
-	if len(j.p.Members) > 1 {
-		j.find(Healthy, "So do the cheaper SET, exports as snapshots, the order of messages and stream ids, and all keys for plain clients on the cluster port.", "")
+		j.find(Healthy, "The upgrade finishes by itself when all members run this release.", "")
 	}
 }

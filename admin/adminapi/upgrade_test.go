@@ -10,8 +10,8 @@ func TestUnfinishedUpgradeInStatus(t *testing.T) {
 		upgrade Upgrade
 		says    string
 	}{
-		{Upgrade{Old: []string{"id3", "id2"}}, "Nodes n2 and n3 run 0.8.\nNo node has upgrade.finish: manual"},
-		{Upgrade{Old: []string{"id3"}, Manual: true}, "Node n3 runs 0.8.\nWhen you"},
+		{Upgrade{Old: []string{"id3", "id2"}}, "Nodes n2 and n3 run an earlier release.\nThe upgrade finishes by itself"},
+		{Upgrade{Old: []string{"id3"}, Manual: true}, "Node n3 runs an earlier release.\nWhen you"},
 		{Upgrade{Down: []string{"id2"}, Manual: true}, "The finish needs n2, which is down."},
 		{Upgrade{Manual: true}, runFinish},
 	} {
@@ -19,11 +19,22 @@ func TestUnfinishedUpgradeInStatus(t *testing.T) {
 		p.Upgrade = &c.upgrade
 		h := Judge(p)
 		text := strings.Join(h.Reasons, "\n")
-		if !h.Settled() || !strings.Contains(text, c.says) || !strings.Contains(text, "XNACK") || h.Next != "" {
+		if !h.Settled() || !strings.Contains(text, c.says) || h.Next != "" {
 			t.Errorf("%+v: %+v", c.upgrade, h)
 		}
 	}
 	if text := strings.Join(Judge(ringOf(3)).Reasons, "\n"); strings.Contains(text, "upgrade") {
 		t.Errorf("a finished upgrade: %s", text)
+	}
+}
+
+// A rolling restart that waits for a healthy cluster must stop, and the operator must learn the way out.
+func TestMemberOfAnEarlierReleaseInStatus(t *testing.T) {
+	p := ringOf(3)
+	p.Members[2].Alive = false
+	p.Members[2].Mismatch = MismatchRelease
+	h := Judge(p)
+	if h.Settled() || !strings.Contains(h.Next, "restart all nodes with this release") {
+		t.Errorf("%+v", h)
 	}
 }

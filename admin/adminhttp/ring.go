@@ -292,11 +292,13 @@ func standing(m *member.Membership, v gossip.View, id object.NodeID, alive bool)
 	return gossip.Suspect.String(), gossip.LinkDown.String()
 }
 
-// mismatchOf returns the setting that keeps a member apart from this node. g is zero if gossip has not heard of the member.
+// mismatchOf returns the difference that keeps a member apart from this node. g is zero if gossip has not heard of the member.
 func mismatchOf(m *member.Membership, a member.Addresses, g gossip.Member) adminapi.Mismatch {
 	switch link := m.Links().Mismatch(a.ID); {
 	case m.Gossip().OtherKey(a.Gossip, g.LastHeard):
 		return adminapi.MismatchGossipKey
+	case link == peer.OldRelease:
+		return adminapi.MismatchRelease
 	case link == peer.BadCertificate:
 		return adminapi.MismatchCertificate
 	case link == peer.OneSidedTLS && g.ID == a.ID && g.Up(): // a proxy in front of a dead node closes connections too

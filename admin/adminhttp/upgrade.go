@@ -22,7 +22,7 @@ func (api *API) postFinishUpgrade(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), followTimeout)
 	defer cancel()
-	reply := adminapi.FinishUpgradeReply{OK: true, Already: upgrade.Unfinished() == nil}
+	reply := adminapi.FinishUpgradeReply{OK: true, Already: upgrade.Finished()}
 	switch obstacles, err := upgrade.Finish(ctx); {
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusInternalServerError)

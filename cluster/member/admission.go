@@ -67,15 +67,12 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 var errNoPassword = errors.New("it admits only a node that has its password. Give this node the cluster's present requirepass, " +
 	"or an entry of users for a user who may run ACL SETUSER. A cluster that demands client certificates needs gossip-key on all nodes")
 
-// fitsMembers returns an error if a member is too old for this node or demands a password, or this node would look for keys in other slots than the members do.
+// fitsMembers returns an error if a member demands a password, or this node would look for keys in other slots than the members do.
 func (m *Membership) fitsMembers(v gossip.View) error {
 	self, _ := v.Get(m.self)
 	for g := range v.All() {
 		if !mayAdmit(&g, &self) {
 			continue
-		}
-		if m.links.Load().TooOld(g.ID) {
-			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), peer.ErrTooOld)
 		}
 		if m.links.Load().Mismatch(g.ID) == peer.NoPassword {
 			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), errNoPassword)
@@ -98,6 +95,9 @@ func (m *Membership) waitsFor(replace string) string {
 		}
 		if g.Lineage != self.Lineage || g.Waiting || !g.Up() {
 			continue
+		}
+		if m.runsOldRelease(g.ID) {
+			return fmt.Sprintf("waiting for node %s: %v", HexID(g.ID), peer.ErrOldRelease)
 		}
 		heard++
 		if m.Alive(g.ID) {

@@ -26,16 +26,4 @@
 // pure.
 //
 // docs/design/membership.md#restarts explains how a start detects a copied or emptied directory.
-//
-// # Members of release 0.8
-//
-// A node announces only the level that it has recorded, although it never speaks a lower level than 8. Otherwise a 0.8 node would adopt
-// level 8, and would cut its links to running 0.7 members.
-//
-// The refusal cannot keep a 0.8 member from finishing. That member takes the level from this node's hello, before this node reads the
-// welcome and hangs up. When it has seen all members, it records level 8, and the next attempt succeeds.
-// Founders of both releases link in this way, and so do restored members. A standalone 0.8 node records its level when it starts.
-//
-// A 0.8 node that waits for admission records no level. It links to the members that have recorded level 8, and adopts that level when
-// it is admitted.
 package member

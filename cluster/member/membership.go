@@ -1,7 +1,6 @@
 package member
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -107,7 +106,7 @@ func New(c *State, o Options) (*Membership, error) {
 	}
 	m.met.Store(&c.met)
 	m.linked.Store(&map[object.NodeID]*atomic.Bool{})
-	m.Upgrade = &Upgrade{store: c.store, log: c.Logger, survey: m.surveyReleases, links: m.Links}
+	m.Upgrade = &Upgrade{release: thisRelease(), store: c.store, log: c.Logger, survey: m.surveyReleases, links: m.Links}
 	if err := m.Upgrade.load(o.HoldUpgrade); err != nil {
 		return nil, err
 	}
@@ -190,7 +189,7 @@ func (m *Membership) Connect(o peer.Options) error {
 	if err != nil {
 		return err
 	}
-	links.RequireLevel(m.Upgrade.CommonLevel())
+	links.RequireLevel(m.Upgrade.required())
 	m.links.Store(links)
 	m.gossip.SpareBusy(links.Busy)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -219,7 +218,7 @@ func (m *Membership) follow(ctx context.Context) {
 	failures := map[object.NodeID]uint64{}
 	search := search{since: time.Now()}
 	for {
-		m.Upgrade.checkLevel()
+		m.Upgrade.check()
 		select {
 		case <-ctx.Done():
 			return
@@ -252,15 +251,14 @@ func (m *Membership) follow(ctx context.Context) {
 // Settle waits until all members are alive and linked, or ctx ends, so that the first clients find a complete ring.
 func (m *Membership) Settle(ctx context.Context) {
 	poll(ctx, func() bool { return m.complete() || m.guard.Err() != nil })
-	m.Upgrade.checkLevel()
+	m.Upgrade.check()
 }
 
 // verifyFor bounds how long a starting node waits for its first link to a member that gossip shows alive.
 const verifyFor = 3 * time.Second
 
 // Verify waits until the handshake with a member has shown that the data directory is no old copy, and returns Guard.Err. It does not wait while
-// all other members are down. On a standalone node it may return ErrWiped. It returns peer.ErrTooOld or peer.ErrUnfinished
-// if half of the running members or more are refused for these reasons.
+// all other members are down. On a standalone node it may return ErrWiped.
 func (m *Membership) Verify(ctx context.Context) error {
 	err := m.wipe.start(ctx, m.view.Load().Document)
 	if err != nil {
@@ -269,8 +267,7 @@ func (m *Membership) Verify(ctx context.Context) error {
 	linking, done := context.WithTimeout(ctx, verifyFor)
 	defer done()
 	poll(linking, func() bool { return m.guard.Err() != nil || !m.awaitsFirstLink() })
-	err = m.checkReleases(ctx)
-	return cmp.Or(m.guard.Err(), err)
+	return m.guard.Err()
 }
 
 // awaitsFirstLink reports whether gossip shows another member alive, and no member is linked.

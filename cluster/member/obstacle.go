@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/member/gossip"
+	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/cluster/ring/founding"
 )
 
@@ -53,7 +54,10 @@ func (m *Membership) joinObstacles(seeds []string) (all []string) {
 			continue
 		}
 		heard = true
-		if !m.Linked(g.ID) {
+		switch {
+		case m.runsOldRelease(g.ID):
+			all = append(all, fmt.Sprintf("Member %s: %v.", HexID(g.ID), peer.ErrOldRelease))
+		case !m.Linked(g.ID):
 			all = append(all, fmt.Sprintf("Member %s has no link to this node. It announces the peer address %s, and this node %s: "+
 				"open both ports, or correct a wrong address with peer-advertise.", HexID(g.ID), g.Peer, self.Peer))
 		}

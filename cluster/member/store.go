@@ -23,10 +23,6 @@ type Store interface {
 	SaveState(name string, b []byte) error
 	// Sync makes all saved values durable.
 	Sync() error
-	// FinishUpgrade durably makes release 0.8 refuse the store, and UpgradeFinished reports that. ForgetUpgrade undoes it in a store without rows.
-	FinishUpgrade() error
-	UpgradeFinished() bool
-	ForgetUpgrade() error
 }
 
 // Names in the store.
@@ -56,7 +52,7 @@ func saveRing(store Store, d *founding.Document) error {
 	return store.Sync()
 }
 
-// Addresses are the last known addresses of a member, with its name and version. Older releases skip the fields that they do not know.
+// Addresses are the last known addresses of a member, with its name and version.
 type Addresses struct {
 	ID      object.NodeID `json:"id"`
 	Client  string        `json:"client"`

@@ -21,24 +21,14 @@ type standing struct {
 // survey has the standing of this node, of all other members, and of the further nodes that have greeted.
 type survey []standing
 
-// level returns the level that a node may record without an operator. That is the lowest level of all nodes, and at most 8 while a member
-// holds the upgrade. The record of any member overrides both the holds and the members that have not greeted.
-func (s survey) level() wire.FeatureLevel {
-	agreed, recorded, lowest := wire.OwnFeatureLevel, wire.FeatureLevel(0), wire.OwnFeatureLevel
-	for _, n := range s {
-		if n.greeted {
-			lowest = min(lowest, n.level)
-		}
-		if !n.member {
-			continue
-		}
-		recorded = max(recorded, n.required)
-		agreed = min(agreed, n.level)
-	}
-	if s.held() {
-		agreed = min(agreed, wire.FeatureLevel8)
-	}
-	return min(max(agreed, recorded), lowest)
+// finishes reports whether a node of the level own may finish its upgrade without an operator. No node may run an earlier release.
+// The finish of any member overrides both the holds and the members that have not greeted.
+func (s survey) finishes(own wire.FeatureLevel) bool {
+	old := slices.ContainsFunc(s, func(n standing) bool { return n.greeted && n.level < own })
+	unseen := slices.ContainsFunc(s, func(n standing) bool { return n.member && !n.greeted })
+	finished := slices.ContainsFunc(s, func(n standing) bool { return n.member && n.required >= own })
+	agreed := !unseen && !s.held()
+	return !old && (finished || agreed)
 }
 
 func (s survey) held() bool {
@@ -47,16 +37,16 @@ func (s survey) held() bool {
 
 // UnfinishedUpgrade names the nodes for which an upgrade waits.
 type UnfinishedUpgrade struct {
-	Old  []object.NodeID // they ran release 0.8 at their last handshake
+	Old  []object.NodeID // they ran an earlier release at their last handshake
 	Down []object.NodeID // further members, whose release is unknown
 	Held bool            // only Upgrade.Finish finishes the upgrade
 }
 
-func (s survey) unfinished() *UnfinishedUpgrade {
+func (s survey) unfinished(own wire.FeatureLevel) *UnfinishedUpgrade {
 	w := &UnfinishedUpgrade{Held: s.held()}
 	for _, n := range s {
 		switch {
-		case n.greeted && n.level < wire.OwnFeatureLevel:
+		case n.greeted && n.level < own:
 			w.Old = append(w.Old, n.id)
 		case n.member && (!n.up || !n.greeted):
 			w.Down = append(w.Down, n.id)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/member/peer"
@@ -11,133 +13,207 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-func TestStartBesideRefusedMembers(t *testing.T) {
-	one := []object.NodeID{7}
-	for _, c := range []struct {
-		releases
-		want error
-	}{
-		{releases{}, nil},
-		{releases{tooOld: one}, peer.ErrTooOld},
-		{releases{unfinished: one}, peer.ErrUnfinished},
-		{releases{tooOld: one, linked: 1}, nil},
-		{releases{unfinished: one, linked: 1}, nil},
-		{releases{tooOld: one, unfinished: one, linked: 1}, peer.ErrTooOld},
-		{releases{tooOld: one, unfinished: one, linked: 2}, nil},
-	} {
-		if err := c.check(); !errors.Is(err, c.want) {
-			t.Errorf("%+v: got %v, want %v", c.releases, err, c.want)
-		}
-	}
-}
+const nextLevel = wire.OwnFeatureLevel + 1
 
-// levelStore is the store of a node with its level and its hold.
-type levelStore struct {
+// nextRelease shares a cluster with this release, so it upgrades one node at a time.
+func nextRelease() release { return release{oldest: wire.OwnFeatureLevel, own: nextLevel} }
+
+// recordStore is the store of a node with the record of its upgrade.
+type recordStore struct {
 	Store
-	id          object.NodeID
-	saved, hold []byte
-	finished    bool
-	failure     error // of FinishUpgrade
+	record           []byte
+	loadErr, syncErr error
 }
 
-func (s *levelStore) Identity() (object.NodeID, object.Incarnation, object.Secret) {
-	return s.id, 1, object.Secret{}
+func (s *recordStore) Identity() (object.NodeID, object.Incarnation, object.Secret) {
+	return 1, 1, object.Secret{}
 }
 
-func (s *levelStore) state(name string) *[]byte {
-	if name == holdState {
-		return &s.hold
-	}
-	return &s.saved
-}
+func (s *recordStore) LoadState(string) ([]byte, error) { return s.record, s.loadErr }
 
-func (s *levelStore) LoadState(name string) ([]byte, error) { return *s.state(name), nil }
-
-func (s *levelStore) SaveState(name string, value []byte) error {
-	*s.state(name) = value
+func (s *recordStore) SaveState(_ string, value []byte) error {
+	s.record = value
 	return nil
 }
 
-func (s *levelStore) Sync() error { return nil }
+func (s *recordStore) Sync() error { return s.syncErr }
 
-func (s *levelStore) FinishUpgrade() error {
-	s.finished = s.failure == nil
-	return s.failure
+// upgradingCluster has three members that see each other's standing at once.
+type upgradingCluster struct {
+	t      *testing.T
+	stores [3]recordStore
+	nodes  [3]*Upgrade // nil: down
+	log    strings.Builder
 }
 
-func (s *levelStore) UpgradeFinished() bool { return s.finished }
+// start restarts a member, and lets all members advance.
+func (c *upgradingCluster) start(i int, r release, hold bool) {
+	c.t.Helper()
+	c.nodes[i] = &Upgrade{
+		release: r, store: &c.stores[i], log: slog.New(slog.NewTextHandler(&c.log, nil)), survey: c.survey, links: func() *peer.Links { return nil },
+	}
+	if err := c.nodes[i].load(hold); err != nil {
+		c.t.Fatal(err)
+	}
+	c.advance()
+}
 
-func TestRecordedLevelAfterARestore(t *testing.T) {
-	for recorded, want := range map[wire.FeatureLevel]wire.FeatureLevel{3: 0, 4: 0, 7: 0, 8: 8} {
-		for _, finished := range []bool{false, true} {
-			u := Upgrade{store: &levelStore{id: 2, saved: (&Upgrade{store: &levelStore{id: 1}}).record(recorded), finished: finished}}
-			if finished {
-				want = wire.OwnFeatureLevel
-			}
-			if err := u.loadLevel(); err != nil || u.CommonLevel() != want {
-				t.Errorf("level %d is loaded as %d, and the store is finished: %t, %v", recorded, u.CommonLevel(), finished, err)
-			}
+func (c *upgradingCluster) advance() {
+	for _, u := range c.nodes {
+		if u != nil {
+			u.check()
 		}
 	}
 }
 
-// Release 0.8 must refuse the store before the store has anything that 0.8 cannot read.
-func TestStandaloneNodeHoldsUntilFinish(t *testing.T) {
-	store := &levelStore{id: 1, failure: errors.New("the disk has failed")}
-	u, err := StandaloneUpgrade(store, nil, true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := u.Finish(t.Context()); !errors.Is(err, store.failure) || u.Unfinished() == nil {
-		t.Fatalf("the upgrade is finished without the store: %v", err)
-	}
-	store.failure = nil
-	for _, finished := range []bool{false, true} {
-		u, err := StandaloneUpgrade(store, slog.New(slog.DiscardHandler), false) // the hold outlasts the setting
-		if err != nil || store.finished != finished || (u.Unfinished() == nil) != finished {
-			t.Fatalf("the start has level %d, and waits for %+v: %v", u.CommonLevel(), u.Unfinished(), err)
+func (c *upgradingCluster) survey() (s survey, ok bool) {
+	for i, u := range c.nodes {
+		n := standing{id: object.NodeID(i), member: true}
+		if u != nil {
+			n = u.ownStanding(n.id)
 		}
-		if _, err := u.Finish(t.Context()); err != nil || !store.finished || u.CommonLevel() != wire.OwnFeatureLevel {
-			t.Fatalf("the finish has level %d: %v", u.CommonLevel(), err)
+		s = append(s, n)
+	}
+	return s, true
+}
+
+// finish runs the admin command on a member.
+func (c *upgradingCluster) finish(i int) (*UnfinishedUpgrade, error) {
+	ended, cancel := context.WithCancel(c.t.Context())
+	cancel()
+	defer c.advance()
+	return c.nodes[i].Finish(ended)
+}
+
+// wantFinished checks the switch of each running member of a release.
+func (c *upgradingCluster) wantFinished(r release, want bool) {
+	c.t.Helper()
+	for i, u := range c.nodes {
+		if u == nil || u.release != r {
+			continue
 		}
+		if u.Finished() != want || (u.Unfinished() == nil) != want {
+			c.t.Fatalf("member %d has finished: %t, and waits for %+v", i, u.Finished(), u.Unfinished())
+		}
+	}
+}
+
+// newUpgradingCluster starts this release on all members. They ask for a hold, which has no effect without a way back.
+func newUpgradingCluster(t *testing.T) *upgradingCluster {
+	c := &upgradingCluster{t: t}
+	for i := range c.nodes {
+		c.wantFinished(thisRelease(), false)
+		c.start(i, thisRelease(), true)
+	}
+	c.wantFinished(thisRelease(), true)
+	return c
+}
+
+func TestEachMemberOfANewClusterLogsTheFinish(t *testing.T) {
+	c := newUpgradingCluster(t)
+	if n := strings.Count(c.log.String(), "all members run this release"); n != len(c.nodes) {
+		t.Errorf("%d members have logged the finish:\n%s", n, &c.log)
+	}
+}
+
+func TestUpgradeFinishesWithTheLastMember(t *testing.T) {
+	c := newUpgradingCluster(t)
+	for i := range c.nodes {
+		c.wantFinished(nextRelease(), false)
+		c.start(i, nextRelease(), false)
+	}
+	c.wantFinished(nextRelease(), true)
+
+	c.nodes = [3]*Upgrade{}
+	c.start(0, nextRelease(), true) // the record needs no other member
+	c.wantFinished(nextRelease(), true)
+}
+
+func TestManualUpgrade(t *testing.T) {
+	c := newUpgradingCluster(t)
+	c.start(0, nextRelease(), true)
+	c.start(1, nextRelease(), false)
+	if waits, err := c.finish(1); err != nil || waits == nil || !slices.Equal(waits.Old, []object.NodeID{2}) {
+		t.Fatalf("the finish beside an old member: %+v, %v", waits, err)
+	}
+
+	c.stores[0] = recordStore{} // the hold outlasts the setting, and the member that had it
+	c.nodes[0] = nil
+	c.start(1, nextRelease(), false)
+	c.start(2, nextRelease(), false)
+	if waits, err := c.finish(1); err != nil || waits == nil || !slices.Equal(waits.Down, []object.NodeID{0}) {
+		t.Fatalf("the finish beside a member that is down: %+v, %v", waits, err)
+	}
+	c.start(0, nextRelease(), false)
+	c.wantFinished(nextRelease(), false)
+	if !c.nodes[0].Unfinished().Held {
+		t.Fatal("the hold is lost")
+	}
+
+	c.stores[1].syncErr = errors.New("the disk has failed")
+	if _, err := c.finish(1); !errors.Is(err, c.stores[1].syncErr) {
+		t.Fatalf("the finish without a disk: %v", err)
+	}
+	c.wantFinished(nextRelease(), false)
+	c.stores[1].syncErr = nil
+	if waits, err := c.finish(1); err != nil || waits != nil {
+		t.Fatalf("the finish: %+v, %v", waits, err)
+	}
+	c.wantFinished(nextRelease(), true)
+}
+
+func TestDamagedRecordHoldsTheUpgrade(t *testing.T) {
+	c := newUpgradingCluster(t)
+	c.stores[0].loadErr = object.ErrCorrupt
+	for i := range c.nodes {
+		c.start(i, nextRelease(), false)
+	}
+	c.wantFinished(nextRelease(), false)
+}
+
+func TestStandaloneNodeFinishesAtItsStart(t *testing.T) {
+	u, err := StandaloneUpgrade(new(recordStore), slog.New(slog.DiscardHandler), true)
+	if err != nil || !u.Finished() {
+		t.Fatalf("the upgrade waits for %+v: %v", u.Unfinished(), err)
 	}
 }
 
 func TestWhatAnUpgradeWaitsFor(t *testing.T) {
-	ready := standing{member: true, up: true, greeted: true, level: 9, required: 8}
+	ready := standing{member: true, up: true, greeted: true, level: nextLevel}
 	with := func(change func(*standing)) standing {
 		n := ready
 		change(&n)
 		return n
 	}
-	holding, finished := with(func(n *standing) { n.holds = true }), with(func(n *standing) { n.required = 9 })
-	old, stopped, unseen := with(func(n *standing) { n.level = 8 }), with(func(n *standing) { n.up = false }), standing{member: true}
+	holding, finished := with(func(n *standing) { n.holds = true }), with(func(n *standing) { n.required = nextLevel })
+	old, stopped := with(func(n *standing) { n.level-- }), with(func(n *standing) { n.up = false })
+	unseen := standing{member: true}
 	for name, c := range map[string]struct {
 		survey
-		level     wire.FeatureLevel
-		mayFinish bool
+		byItself, mayFinish bool
 	}{
-		"all upgraded":             {survey{ready, ready}, 9, true},
-		"this node holds":          {survey{holding, ready}, 8, true},
-		"another member holds":     {survey{ready, holding}, 8, true},
-		"a member has finished":    {survey{holding, finished, holding}, 9, true},
-		"an old member":            {survey{holding, old}, 8, false},
-		"a stopped member":         {survey{holding, stopped}, 8, false},
-		"an unseen member":         {survey{ready, unseen}, 8, false},
-		"unseen beside a finished": {survey{holding, unseen, finished}, 9, false},
-		"an old node waits":        {survey{ready, standing{greeted: true, level: 8}}, 8, false},
-		"a waiting node holds":     {survey{ready, standing{greeted: true, level: 9, holds: true}}, 9, true},
+		"all upgraded":             {survey{ready, ready}, true, true},
+		"this node holds":          {survey{holding, ready}, false, true},
+		"another member holds":     {survey{ready, holding}, false, true},
+		"a member has finished":    {survey{holding, finished, holding}, true, true},
+		"an old member":            {survey{holding, old}, false, false},
+		"a stopped member":         {survey{holding, stopped}, false, false},
+		"an unseen member":         {survey{ready, unseen}, false, false},
+		"unseen beside a finished": {survey{holding, unseen, finished}, true, false},
+		"an old node waits":        {survey{ready, standing{greeted: true, level: nextLevel - 1}}, false, false},
+		"a waiting node holds":     {survey{ready, standing{greeted: true, level: nextLevel, holds: true}}, true, true},
 	} {
-		if got := c.survey.level(); got != c.level {
-			t.Errorf("%s: level %d, want %d", name, got, c.level)
+		if got := c.finishes(nextLevel); got != c.byItself {
+			t.Errorf("%s: it finishes by itself: %t", name, got)
 		}
 		u := Upgrade{
-			store: &levelStore{}, log: slog.New(slog.DiscardHandler), links: func() *peer.Links { return nil },
+			release: nextRelease(), store: new(recordStore), log: slog.New(slog.DiscardHandler), links: func() *peer.Links { return nil },
 			survey: func() (survey, bool) { return c.survey, true },
 		}
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		if obstacles, err := u.Finish(ended); err != nil || (obstacles == nil) != c.mayFinish || (u.Unfinished() == nil) != c.mayFinish {
+		obstacles, err := u.Finish(ended)
+		if err != nil || (obstacles == nil) != c.mayFinish || u.Finished() != c.mayFinish {
 			t.Errorf("%s: Finish returns %+v, %v, and leaves %+v", name, obstacles, err, u.Unfinished())
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -8,7 +9,9 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/node"
 )
 
@@ -30,12 +33,8 @@ made, so give the settings that the node will run with. The node must not be run
 			if o.Tier, err = node.TierOptions(cmd.Context(), l.Config, p.Env, nil); err != nil {
 				return err
 			}
-			s, err := engine.Open(l.Dir, o)
+			id, err := readNodeID(l.Dir, o)
 			if err != nil {
-				return err
-			}
-			id, _, _ := s.Identity()
-			if err := s.Close(); err != nil {
 				return err
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), member.HexID(id))
@@ -44,4 +43,22 @@ made, so give the settings that the node will run with. The node must not be run
 	}
 	bindSettings(cmd)
 	return cmd
+}
+
+// readNodeID opens or makes a store. The store of an earlier release keeps its format, because an upgrade cannot be undone.
+func readNodeID(dir string, o engine.Options) (id object.NodeID, err error) {
+	errOlder := errors.New("an earlier format")
+	o.MayUpgrade = func(old upgrade.Older) error {
+		id = old.Node
+		return errOlder
+	}
+	s, err := engine.Open(dir, o)
+	if errors.Is(err, errOlder) {
+		return id, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	id, _, _ = s.Identity()
+	return id, s.Close()
 }

@@ -1,11 +1,7 @@
 package upgrade
 
-const (
-	// Unfinished is the format of release 0.8. Every store gets at least this format when it is made or opened.
-	Unfinished = 15
-	// Latest is the format of a store whose upgrade is finished. A build refuses a store with a higher format.
-	Latest = 16
-)
+// Latest is the format of this release. Every store gets it when it is made or opened, and a build refuses a store with a higher format.
+const Latest = 17
 
 // format is one version of a store's directory. Its steps convert the data of earlier formats. A nil step has no work.
 type format struct {
@@ -38,8 +34,9 @@ func formats() []format {
 		{number: 12, change: "release 0.5: feature level 5; detached strings; JSON rows hold whole subtrees"},
 		{number: 13, change: "release 0.6: feature level 6; heads; the node's state has its own tables", tables: splitAtBorders},
 		{number: 14, change: "release 0.7: feature level 7; stamps of narrow eras; the outbox"},
-		{number: Unfinished, change: "release 0.8: feature level 8"},
-		{number: Latest, change: "feature level 9: the upgrade from release 0.8 is finished; deferred rows"},
+		{number: 15, change: "release 0.8: feature level 8"},
+		{number: 16, change: "release 0.9 with a finished upgrade: feature level 9; deferred rows"},
+		{number: Latest, change: "release 0.10: feature level 10"},
 	}
 }
 

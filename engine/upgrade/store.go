@@ -28,6 +28,21 @@ func withChecksum(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(slices.Clip(b), crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
+// Older is a store of an earlier format, before a start has changed it.
+type Older struct {
+	Format int
+	Node   object.NodeID
+	// Held says that an operator has kept the way back to release 0.8 open, with a manual upgrade that is unfinished.
+	Held bool
+}
+
+// HoldState names the saved state in which release 0.9 noted a manual upgrade. The finish left that state in place, and raised the format.
+// So the state counts only in a store of HoldFormat.
+const (
+	HoldState  = "upgrade-held"
+	HoldFormat = 15
+)
+
 // StateSince follows object.SpaceState in the key of the row that stores Logs.ElementsSince.
 const StateSince = 0x04
 

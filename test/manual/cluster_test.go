@@ -85,18 +85,19 @@ func shellUnder(t *testing.T, wrapper []string, script, want string) {
 // machines stands in for other machines with the package. Each is a directory, and its service is a job of the shell, which runs in
 // another working directory than the files' one.
 const machines = `
-enter() { mkdir -p "$top/machines/$1/home" "$top/machines/$1/etc/rondo"; pushd "$top/machines/$1/home" >/dev/null; }
+enter() { mkdir -p "$top/machines/$1/home" "$top/machines/$1/etc/"{rondo,default}; pushd "$top/machines/$1/home" >/dev/null; }
 ssh() { [ "$1" != -t ] || shift; enter "$1"; eval "${*:2}"; local status=$?; popd >/dev/null; return $status; }
 scp() { local to=${!#}; enter "${to%%:*}"; popd >/dev/null; cp "${@:1:$#-1}" "$top/machines/${to%%:*}/home/${to#*:}"; }
 sudo() { "${@/#\/etc\/rondo/../etc/rondo}"; }
 install() { [ "${*:1:4}" = "-o rondo -g rondo" ] && command install "${@:5}"; }
+variables() { cat ../etc/default/rondo 2>/dev/null || true; }
 systemctl() {
 	case $* in
 	"restart rondo" | "stop rondo") if kill $(<pid) 2>/dev/null; then wait $(<pid); fi ;;
-	*) [ "$*" = "enable --now rondo" ] ;;
+	*) [ "$*" = "enable --now rondo" ] || [ "$*" = "start rondo" ] ;;
 	esac
 	[ "$1" != stop ] || return 0
-	$(command -v ./installed || echo rondo) server --config ../etc/rondo/rondo.yml >>log 2>&1 & echo $! >pid
+	env $(variables) $(command -v ./installed || echo rondo) server --config ../etc/rondo/rondo.yml >>log 2>&1 & echo $! >pid
 }
 `
 

@@ -24,8 +24,10 @@ const packaged = `
 sudo() {
 	if [ "$1" = rondo ]; then
 		unshare --mount sh -c 'mount --bind ../etc /etc && exec "$@"' - "$(command -v ./installed || echo rondo)" "${@:2}"
+	elif [ "$1" = /usr/share/rondo/upgrade-check ]; then
+		env $(variables) ./installed upgrade check --config ../etc/rondo/rondo.yml
 	else
-		"${@/#\/etc\/rondo/../etc/rondo}"
+		"${@/#\/etc\//../etc/}"
 	fi
 }
 apt() { [ "$1" = install ] && mv "$2" installed; }
@@ -60,7 +62,7 @@ func TestGuides(t *testing.T) {
 	}
 	for _, s := range []story{
 		{"new", []string{"production *", "move *", "incidents *", "security Change a password*"}, "All 3 nodes are up\n0 jobs are lost\n"},
-		{"upgraded", []string{"upgrade *"}, "3 nodes run 0.8\n3 nodes run this release\n0 nodes have finished\n3 nodes have finished\n0 jobs are lost\n"},
+		{"upgraded", []string{"upgrade *"}, "3 nodes run 0.9\n1 check has refused\n3 nodes run 0.9\n3 nodes run this release\n0 jobs are lost\n"},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			if os.Getenv(ownNetwork) == "" {

@@ -124,14 +124,13 @@ func (l *Links) welcome(raw net.Conn) (*link, *half) {
 func (l *Links) judge(in *half, h *hello) (*link, Refusal, error) {
 	k := (*l.links.Load())[h.from]
 	foreign := l.lineage().admits(h.cluster, k != nil && k.survivor.Load())
-	release := l.checkRelease(h.levels)
 	switch {
 	case h.highest < lowestVersion || h.lowest > wire.Version || h.lowest > h.highest:
 		return nil, RefusedVersion, fmt.Errorf("it speaks %d to %d, this node %d to %d", h.lowest, h.highest, lowestVersion, wire.Version)
 	case foreign != 0:
 		return nil, foreign, fmt.Errorf("cluster %x", h.cluster)
-	case release != nil:
-		return nil, RefusedVersion, release
+	case l.outdated(h.level):
+		return nil, RefusedVersion, ErrOldRelease
 	case h.from == l.self:
 		return nil, RefusedSelf, nil
 	case h.to != l.self:

@@ -23,14 +23,14 @@ var rewrite = flag.Bool("rewrite", false, "write the golden file anew")
 
 var sampleHello = hello{
 	lowest: 1, highest: 1, cluster: ClusterID{0xc0, 15: 0xcf}, from: 0xa1a2a3a4a5a6a7a8, to: 0xb1b2b3b4b5b6b7b8, inc: 0x0102030405060708,
-	levels: levels{level: wire.FeatureLevel8, required: wire.FeatureLevel8}, claim: claim{proof: 0x3132333435363738, generation: 9},
+	levels: levels{level: 8, required: 8}, claim: claim{proof: 0x3132333435363738, generation: 9},
 }
 
 // TestGolden: these bytes are permanent.
 func TestGolden(t *testing.T) {
 	var got bytes.Buffer
 	for _, frame := range [][]byte{
-		appendHello(nil, &sampleHello), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718, levels: levels{level: wire.FeatureLevel8}}),
+		appendHello(nil, &sampleHello), appendWelcome(nil, &welcome{version: 1, node: sampleHello.to, inc: 0x1112131415161718, levels: levels{level: 8}}),
 		appendRefusal(nil, RefusedLeft, rollback.Status{}), appendBeat(nil, kindPing, 0x2122232425262728), appendBeat(nil, kindPong, 0x2122232425262728),
 		(&cutter{rest: []byte("the frame of a message")}).append(nil),
 	} {

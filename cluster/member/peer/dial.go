@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
@@ -21,8 +22,6 @@ func (k *link) run() {
 	var unknown introduction
 	for k.awaitRoute() {
 		h, err := k.connect()
-		k.tooOld.Store(errors.Is(err, ErrTooOld))
-		k.unfinished.Store(errors.Is(err, ErrUnfinished))
 		k.mismatch.note(err)
 		expected := unknown.excuses(err, k.links.now())
 		if err != nil {
@@ -143,7 +142,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 	}
 	w, err := decodeWelcome(kind, body)
 	out := &half{conn: conn, raw: raw, inc: w.inc, levels: w.levels, claim: w.claim, toldGeneration: h.generation, toldRequired: h.required}
-	switch release := l.checkRelease(w.levels); {
+	switch {
 	case err != nil:
 		l.guard.Admit(k.id, w.status) // a refusal may say that this node is rolled back
 		return nil, err
@@ -151,8 +150,8 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		return nil, fmt.Errorf("%w: %016x", errMeant, uint64(w.node))
 	case w.version < lowestVersion || w.version > wire.Version:
 		return nil, fmt.Errorf("%w: version %d, this node speaks %d to %d", errGreeting, w.version, lowestVersion, wire.Version)
-	case release != nil:
-		return nil, release
+	case l.outdated(w.level):
+		return nil, ErrOldRelease
 	case !l.sharesKey(k.id, out):
 		return nil, fmt.Errorf("%w: %s", errCopy, RefusedKey)
 	case k.contest(out) == RefusedInUse:
@@ -210,8 +209,8 @@ func (k *link) failed(err error, expected bool) {
 		return
 	}
 	level := slog.LevelInfo
-	if refused != nil || errors.Is(err, errCopy) || errors.Is(err, errMeant) || errors.Is(err, errRolledBack) || errors.Is(err, ErrTooOld) ||
-		errors.Is(err, ErrUnfinished) || errors.Is(err, errOutdated) || errors.Is(err, ErrIdentity) {
+	lasting := []error{errCopy, errMeant, errRolledBack, ErrOldRelease, ErrIdentity}
+	if refused != nil || slices.ContainsFunc(lasting, func(e error) bool { return errors.Is(err, e) }) {
 		level = slog.LevelWarn // waiting will not help
 	}
 	k.links.log.Log(k.links.ctx, level, "cannot connect to peer", "peer", k.name(), "addr", addr, "err", err, "unreported", more)

@@ -81,7 +81,7 @@
 //	0x44 refusal  reason u8 | status ?          the status comes with RefusedRollback
 //	0x46 status   status                        before each ping
 //	0x47 age      generation u64                before a ping, if it has changed
-//	0x48 required level u64                     once the sender requires a higher level than in its hello; from level 9 on
+//	0x48 required level u64                     once the sender requires a higher level than in its hello
 //	0x42 ping     number u64
 //	0x43 pong     number u64, that of the ping
 //	0x45 piece    left u32 | flags u8 | data    of the frame of a long message: left bytes of it follow in later pieces
@@ -102,7 +102,7 @@
 //
 //   - of another cluster, or of this cluster before a recovery that the dialing node did not survive;
 //   - with this node's own id, an id other than the intended one (addresses change hands), or an id that is no member;
-//   - without a common version, or with a peer of an unsuitable release (ErrTooOld, ErrUnfinished; the dialing side checks this too);
+//   - without a common version, or with a peer of an earlier release (ErrOldRelease; the dialing side checks this too);
 //   - if the Guard finds that either node runs from an old copy of its data directory;
 //   - without a common key, or of a node that waits for admission and does not meet Options.Demand;
 //   - of another life of a peer whose link works, or of a new life whose generation is below one that the peer has sent.

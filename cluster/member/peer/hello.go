@@ -30,7 +30,7 @@ const (
 // lowestVersion is the oldest version of frames that this node can read; wire.Version is the newest.
 const lowestVersion = 1
 
-// greetingMark follows the fixed fields of a greeting. Release 0.8 requires it. A greeting without it has level 0.
+// greetingMark follows the fixed fields of a greeting. A greeting without it has level 0.
 const greetingMark = "\xff\xff"
 
 // maxGreeting bounds a frame of the handshake, in bytes.
@@ -328,42 +328,8 @@ func (l *Links) RequiredBy(id object.NodeID) wire.FeatureLevel {
 	return 0
 }
 
-// TooOld reports whether the last attempt to connect to a peer failed with ErrTooOld.
-func (l *Links) TooOld(id object.NodeID) bool {
-	k := (*l.links.Load())[id]
-	return k != nil && k.tooOld.Load()
-}
-
-// Unfinished reports whether the last attempt to connect to a peer failed with ErrUnfinished.
-func (l *Links) Unfinished(id object.NodeID) bool {
-	k := (*l.links.Load())[id]
-	return k != nil && k.unfinished.Load()
-}
-
-// The reasons for refusing a peer because of its release. docs/design/network.md#feature-levels has the rules.
-var (
-	// ErrTooOld refuses a peer of a release before 0.8.
-	ErrTooOld = errors.New("it runs a release that is too old for this one: upgrade that node. " +
-		"A running cluster must finish its upgrade to 0.8 first")
-	// ErrUnfinished refuses a peer of release 0.8 that may pass rows on to members of 0.7: neither side has recorded level 8.
-	ErrUnfinished = errors.New("it has not finished its upgrade to 0.8: start, upgrade or remove each member that is down or older than 0.8. " +
-		"If that node is joining, start it with this release")
-	// errOutdated refuses a peer after RequireLevel.
-	errOutdated = errors.New("it runs an older release, and all members of this cluster are upgraded: upgrade that node too")
-)
-
-// checkRelease returns why a peer with this greeting gets no link; nil if it gets one.
-func (l *Links) checkRelease(peer levels) error {
-	switch {
-	case peer.level < wire.FeatureLevel8:
-		return ErrTooOld
-	case l.outdated(peer.level):
-		return errOutdated
-	case peer.level == wire.FeatureLevel8 && max(peer.required, l.required()) < wire.FeatureLevel8:
-		return ErrUnfinished
-	}
-	return nil
-}
+// ErrOldRelease refuses a peer below wire.OldestFeatureLevel, or below the level of RequireLevel.
+var ErrOldRelease = errors.New("it runs an earlier release, which cannot share a cluster with this release: restart all nodes with this release")
 
 // RequireLevel ends the connections of peers below a level, and refuses such peers from now on. The other peers learn the level.
 func (l *Links) RequireLevel(level wire.FeatureLevel) {
@@ -380,10 +346,9 @@ func (l *Links) RequireLevel(level wire.FeatureLevel) {
 	}
 }
 
-// sendRequiredLocked queues the required level if it has risen since the hello. Release 0.8 does not know that frame.
-// REQUIRES: there is a connection out.
+// sendRequiredLocked queues the required level if it has risen since the hello. REQUIRES: there is a connection out.
 func (k *link) sendRequiredLocked() {
-	if level := k.links.required(); level > k.out.toldRequired && k.out.level >= wire.FeatureLevel9 {
+	if level := k.links.required(); level > k.out.toldRequired {
 		k.out.toldRequired = level
 		k.queue.control(kindRequired, beat(uint64(level)))
 	}
@@ -413,7 +378,7 @@ func (l *Links) levelsWith(level wire.FeatureLevel) levels {
 }
 
 func (l *Links) outdated(level wire.FeatureLevel) bool {
-	return level < l.required()
+	return level < max(l.required(), wire.OldestFeatureLevel)
 }
 
 func (l *Links) required() wire.FeatureLevel { return wire.FeatureLevel(l.minLevel.Load()) }

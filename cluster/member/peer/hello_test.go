@@ -3,7 +3,6 @@ package peer
 import (
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -211,51 +210,24 @@ func recordedGreeting(t *testing.T, name string) []byte {
 
 // Both sides of a connection refuse the same peers, and log what to do.
 func TestGreetingsOfEarlierReleases(t *testing.T) {
-	for _, c := range []struct {
-		release  string
-		required wire.FeatureLevel // of this node
-		want     error
-	}{
-		{"0.3", 0, ErrTooOld},
-		{"0.4-finished", 0, ErrTooOld},
-		{"0.4-finished", 4, ErrTooOld},
-		{"0.5-finished", 0, ErrTooOld},
-		{"0.5-finished", 5, ErrTooOld},
-		{"0.6-finished", 0, ErrTooOld},
-		{"0.6-finished", 6, ErrTooOld},
-		{"0.7-finished", 0, ErrTooOld},
-		{"0.7-finished", 7, ErrTooOld},
-		{"0.8-without-record", 0, ErrUnfinished},
-		{"0.8-with-level-7", 7, ErrUnfinished},
-		{"0.8-without-record", wire.FeatureLevel8, nil},
-		{"0.8-with-level-7", wire.FeatureLevel8, nil},
-		{"0.8-finished", 0, nil},
-		{"0.8-finished", wire.FeatureLevel8, nil},
-		{"0.8-finished", wire.FeatureLevel9, errOutdated},
-		{"0.8-without-record", wire.FeatureLevel9, errOutdated},
-	} {
+	for _, release := range []string{"0.3", "0.4-finished", "0.7-finished", "0.8-finished", "0.9-finished", "0.9-held"} {
 		start := func(t *testing.T, own net.Listener, peer string) (*node, logLines) {
 			lines := make(logLines, 100)
 			n := newNode(t, Options{Self: 1, Listener: own, Cluster: ours, Logger: slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelWarn}))})
-			n.links.RequireLevel(c.required)
 			n.links.SetPeers([]Peer{{ID: 2, Addr: peer}})
 			return n, lines
 		}
 		check := func(t *testing.T, n *node, lines logLines) {
-			if c.want == nil {
-				wantLevel(t, n, wire.FeatureLevel8)
-				return
-			}
 			select {
 			case line := <-lines:
-				if _, known := n.links.Release(2); known || !strings.Contains(line, c.want.Error()) {
+				if _, known := n.links.Release(2); known || !strings.Contains(line, ErrOldRelease.Error()) {
 					t.Errorf("the peer has a link: %t; the log has %s", known, line)
 				}
 			case <-time.After(hangLimit):
 				t.Fatal("no refusal was logged")
 			}
 		}
-		t.Run(fmt.Sprint(c.release, " dials level ", c.required), func(t *testing.T) {
+		t.Run(release+" dials", func(t *testing.T) {
 			own := listen(t)
 			n, lines := start(t, own, listen(t).Addr().String())
 			conn, err := dialTCP(t.Context(), own.Addr().String())
@@ -263,14 +235,14 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = conn.Close() })
-			write(t, conn, recordedGreeting(t, c.release+" hello"))
+			write(t, conn, recordedGreeting(t, release+" hello"))
 			kind, answer, err := readGreeting(conn)
-			if refused := kind == kindRefusal && Refusal(answer[0]) == RefusedVersion; err != nil || refused != (c.want != nil) {
+			if refused := kind == kindRefusal && Refusal(answer[0]) == RefusedVersion; err != nil || !refused {
 				t.Fatalf("%s %x, %v", kind, answer, err)
 			}
 			check(t, n, lines)
 		})
-		t.Run(fmt.Sprint(c.release, " answers level ", c.required), func(t *testing.T) {
+		t.Run(release+" answers", func(t *testing.T) {
 			far := listen(t)
 			n, lines := start(t, listen(t), far.Addr().String())
 			conn, err := far.Accept()
@@ -279,15 +251,12 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 			}
 			t.Cleanup(func() { _ = conn.Close() })
 			_, body, err := readGreeting(conn)
-			// A higher level than the recorded one would make an unfinished peer cut its links to older members.
-			if h, bad := decodeHello(body); err != nil || bad != nil || h.levels != (levels{level: wire.OwnFeatureLevel, required: c.required}) {
+			// A required level would make a peer of 0.9 finish its own upgrade, although its operator holds that upgrade.
+			if h, bad := decodeHello(body); err != nil || bad != nil || h.levels != ownLevels {
 				t.Fatalf("the hello is %+v: %v, %v", h, err, bad)
 			}
-			write(t, conn, recordedGreeting(t, c.release+" welcome"))
+			write(t, conn, recordedGreeting(t, release+" welcome"))
 			check(t, n, lines)
-			if n.links.TooOld(2) != errors.Is(c.want, ErrTooOld) || n.links.Unfinished(2) != errors.Is(c.want, ErrUnfinished) {
-				t.Errorf("too old: %t, unfinished: %t", n.links.TooOld(2), n.links.Unfinished(2))
-			}
 		})
 	}
 }
@@ -308,7 +277,7 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 	far := listen(t)
 	n := newNode(t, Options{Self: 1, Listener: listen(t)})
 	n.links.SetPeers([]Peer{{ID: 2, Addr: far.Addr().String()}})
-	for _, level := range []wire.FeatureLevel{0, 7, wire.OwnFeatureLevel} {
+	for _, level := range []wire.FeatureLevel{0, 7, wire.OldestFeatureLevel - 1, wire.OwnFeatureLevel} {
 		conn, err := far.Accept()
 		if err != nil {
 			t.Fatal(err)
@@ -318,14 +287,14 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 		if err != nil || kind != kindHello || len(body) != helloLen+2+rollback.StatusLen+2 {
 			t.Fatalf("%s of %d bytes: %v", kind, len(body), err)
 		}
+		if level == wire.OwnFeatureLevel && (n.links.Mismatch(2) != OldRelease || n.links.Send(2, &wire.Notice{What: 1})) {
+			t.Errorf("after three refusals, the mismatch is %d, or a message was sent", n.links.Mismatch(2))
+		}
 		write(t, conn, appendWelcome(nil, &welcome{version: 1, node: 2, inc: 1, levels: levels{level: level}}))
-		old := level < wire.FeatureLevel8
-		for n.links.TooOld(2) != old {
-			<-time.After(time.Millisecond) // until the welcome was read
-		}
-		if sent := n.links.Send(2, &wire.Notice{What: 1}); sent == old {
-			t.Errorf("level %d: sent %v", level, sent)
-		}
+	}
+	wantLevel(t, n, wire.OwnFeatureLevel)
+	for n.links.Mismatch(2) != NoMismatch {
+		<-time.After(time.Millisecond) // until the result of the attempt is noted
 	}
 }
 
@@ -333,7 +302,7 @@ func TestWelcomeOfTooOldRelease(t *testing.T) {
 func TestRequiredLevelInGreetings(t *testing.T) {
 	for _, members := range []rollback.Requirements{"", rollback.ParseRequirements(append([]byte{0, 1}, make([]byte, 100)...))} {
 		for _, sent := range []levels{
-			{level: wire.FeatureLevel8}, {level: wire.FeatureLevel9, required: wire.FeatureLevel8}, {level: wire.FeatureLevel9, holds: true},
+			ownLevels, {level: wire.OwnFeatureLevel, required: wire.OwnFeatureLevel - 1}, {level: wire.OwnFeatureLevel, holds: true},
 		} {
 			status, got, err := parseEnd(appendEnd(nil, rollback.Status{Members: members}, sent, claim{}), new(claim))
 			if err != nil || got != sent || status.Members != members {
@@ -351,8 +320,8 @@ func TestHoldAndFinishReachThePeer(t *testing.T) {
 		t.Errorf("node 1 has %+v, and node 2 has %+v", first, second)
 	}
 	b.take()
-	a.links.RequireLevel(wire.FeatureLevel9)
-	for began := time.Now(); b.links.RequiredBy(1) != wire.FeatureLevel9; <-time.After(time.Millisecond) {
+	a.links.RequireLevel(wire.OwnFeatureLevel)
+	for began := time.Now(); b.links.RequiredBy(1) != wire.OwnFeatureLevel; <-time.After(time.Millisecond) {
 		if time.Since(began) > hangLimit {
 			t.Fatal("the peer has not learned the level")
 		}

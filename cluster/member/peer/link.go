@@ -21,12 +21,10 @@ type link struct {
 	wake  chan struct{} // for the writer: there are messages, or its connection is lost
 	kick  chan struct{} // for the dialer: do not wait any longer
 
-	crowded    atomic.Bool // see Links.Crowded
-	survivor   atomic.Bool // Peer.Former
-	waiting    atomic.Bool // Peer.Waiting
-	tooOld     atomic.Bool // see Links.TooOld
-	unfinished atomic.Bool // see Links.Unfinished
-	mismatch   mismatchWatch
+	crowded  atomic.Bool // see Links.Crowded
+	survivor atomic.Bool // Peer.Former
+	waiting  atomic.Bool // Peer.Waiting
+	mismatch mismatchWatch
 
 	mu      sync.Mutex
 	to      route
@@ -223,7 +221,7 @@ func (k *link) holdOut(h *half, to route) error {
 	}
 	if k.links.outdated(h.level) {
 		k.mu.Unlock()
-		return errOutdated
+		return ErrOldRelease
 	}
 	if k.removed || k.to != to {
 		k.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Mismatch is a fault of the security settings that keeps a peer from accepting connections.
+// Mismatch is a difference in the security settings or the releases that keeps two running nodes apart.
 type Mismatch uint8
 
 // The mismatches.
@@ -23,6 +23,8 @@ const (
 	BadCertificate
 	// NoPassword means that this node waits for admission, and lacks the password that the peer demands.
 	NoPassword
+	// OldRelease means that the peer is refused with ErrOldRelease.
+	OldRelease
 )
 
 // lastingAfter is how many attempts in a row show a mismatch. A node that is stopping closes one or two connections without an answer.
@@ -69,6 +71,8 @@ func mismatchOf(err error) Mismatch {
 		return BadCertificate
 	case isRefusal && refused.Reason == RefusedPassword:
 		return NoPassword
+	case errors.Is(err, ErrOldRelease):
+		return OldRelease
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return OneSidedTLS
 	}

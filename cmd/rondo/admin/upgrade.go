@@ -12,8 +12,8 @@ func newFinishUpgrade(p cli.Process) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "finish-upgrade", Short: "Finish a manual upgrade, after which no node can go back", Args: cobra.NoArgs,
 		Long: `Finish an upgrade with upgrade.finish: manual, on all nodes or on a standalone
-node. All members must be up, and run this release. Afterwards, release 0.8 refuses
-the data and new backups. rondo status lists what waits for the finish.`,
+node. All members must be up, and run this release. Afterwards, no node can go
+back to the earlier release. An upgrade that restarts all nodes needs no finish.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			reply, body, err := decode[adminapi.FinishUpgradeReply](o.client().Post(cmd.Context(), adminapi.FinishUpgradePath, struct{}{}))
 			if err != nil {
@@ -22,7 +22,7 @@ the data and new backups. rondo status lists what waits for the finish.`,
 			if reply.Already {
 				return o.print(body, "The upgrade was already finished.\n")
 			}
-			return o.print(body, "The upgrade is finished. The data can no longer go back to 0.8.\n")
+			return o.print(body, "The upgrade is finished. No node can go back to the earlier release.\n")
 		},
 	}
 	return o.bind(cmd, false, false)

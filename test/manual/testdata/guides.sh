@@ -28,6 +28,7 @@ touch accepted done
 
 found_cluster() {
 	block production "2. Choose the settings.yaml" >shared.yml
+	echo "${settings:-}" >>shared.yml
 	follow production "3. Start the nodes.sh"
 	follow production "4. Limit the application's user.sh" | grep -x OK
 	follow production "5. Check the backups.sh"
