@@ -74,6 +74,16 @@ func (n *Node) newStartCheck(cfg conf.Config) *startCheck {
 	return c
 }
 
+// CheckStart returns why a node could not start with these settings and their files; nil if it could. It does not know the node's store
+// or identity, so it checks neither the stored ring nor the settings for peers.
+func CheckStart(cfg conf.Config) error {
+	c := startCheck{settings: func() (conf.Config, error) { return cfg, nil }, hasPeers: func() bool { return false }}
+	if fault := c.run(); fault.reason != "" {
+		return errors.New(fault.reason)
+	}
+	return nil
+}
+
 // fileReporter returns adminhttp.Options.Files.
 func (n *Node) fileReporter(cfg conf.Config) func() adminapi.Files {
 	check := n.newStartCheck(cfg)

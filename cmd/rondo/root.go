@@ -27,9 +27,9 @@ func newRoot(p cli.Process) *cobra.Command {
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), admin.New(p, newNodeID(p)), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newVersion())
-	root.AddCommand(admin.NewStatus(p), newMan())
+	root.AddCommand(admin.NewStatus(p), newUpgrade(p), newMan())
 	help.GroupCommands(root, "Run", "server", "dev", "config", "cert")
-	help.GroupCommands(root, "Operate", "status", "admin", "backup", "restore", "tier")
+	help.GroupCommands(root, "Operate", "status", "admin", "backup", "restore", "tier", "upgrade")
 	help.GroupCommands(root, "Move from and to Redis", "check", "import", "compare", "export")
 	help.Install(root)
 	return root

@@ -131,7 +131,7 @@ func (o *adminFlags) bindNode(cmd *cobra.Command) {
 		if file != "" {
 			l, err := conf.Read(nil, file, o.p.Env)
 			if err == nil {
-				c, err = clientOfNode(l.Config, c.Trust.CAFile)
+				c, err = ClientOfNode(l.Config, c.Trust.CAFile)
 			}
 			if err != nil {
 				return fmt.Errorf("--config: %w", err)
@@ -191,8 +191,8 @@ func unescapeIfValid(text string) string {
 	return unescaped
 }
 
-// clientOfNode returns a client for the node with these settings. It trusts caFile if the node has TLS and no ca.crt.
-func clientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
+// ClientOfNode returns a client for the node with these settings. It trusts caFile if the node has TLS and no ca.crt.
+func ClientOfNode(cfg conf.Config, caFile string) (adminapi.Client, error) {
 	admin, err := cfg.AdminAddr()
 	if err != nil {
 		return adminapi.Client{}, err
@@ -218,7 +218,7 @@ func localClient(p cli.Process) (adminapi.Client, error) {
 	case err != nil:
 		return adminapi.Client{}, fmt.Errorf("%w\nTo name a node without this file, give --addr", err)
 	case l.File != "":
-		return clientOfNode(l.Config, "")
+		return ClientOfNode(l.Config, "")
 	}
 	return adminapi.Client{Dir: p.Variable("RONDO_DIR")}, nil // as in the image
 }

@@ -79,7 +79,7 @@ func TestAddressOfANodeOnAllInterfaces(t *testing.T) {
 	here := t.TempDir()
 	for dir, want := range map[string]string{here: "127.0.0.1:19001", filepath.Join(here, "missing"): "a.example:19001"} {
 		cfg.Dir = dir
-		if c, err := clientOfNode(cfg, ""); err != nil || c.Addr != want {
+		if c, err := ClientOfNode(cfg, ""); err != nil || c.Addr != want {
 			t.Errorf("%s, %v; want %s", c.Addr, err, want)
 		}
 	}
