@@ -14,5 +14,6 @@
 //	PACKAGES_ROOT    where the clean Debian is kept between runs (bin/debian)
 //	PACKAGES_MIRROR  its source (the mirror in this machine's configuration of apt)
 //	PACKAGES_DIST    where the packages are kept; they are built only if it does not exist (a temporary directory)
+//	UPGRADE_FROM     the binary of the last release (built from the git history)
 //	PACKAGES_BINARY  a rondo binary for the containers; nothing is built then, so add -run 'Chart|Compose'
 package packages

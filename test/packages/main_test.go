@@ -51,7 +51,7 @@ func runApart() error {
 	defer func() { _ = os.RemoveAll(temp) }() // a left-over is no failure of the tests
 	dist := cmp.Or(os.Getenv("PACKAGES_DIST"), temp+"/dist")
 	if os.Getenv(binaryVariable) == "" {
-		if err := errors.Join(buildPackages(dist), bootstrap(debianRoot())); err != nil {
+		if err := errors.Join(buildPackages(dist), addLastRelease(dist, temp), bootstrap(debianRoot())); err != nil {
 			return err
 		}
 	}
@@ -79,6 +79,15 @@ func buildPackages(dist string) error {
 		}
 	}
 	return nil
+}
+
+// addLastRelease copies the binary of the last release to dist/released.
+func addLastRelease(dist, temp string) error {
+	binary, err := harness.BuildLastRelease(temp)
+	if err != nil {
+		return err
+	}
+	return exec.Command("install", "-D", binary, dist+"/released/rondo").Run()
 }
 
 // needFullRun skips a test that needs the packages, the namespaces or a missing program.

@@ -71,7 +71,7 @@ sed -i 's/^listen: .*/listen: 0.0.0.0:6379\nadvertise: 127.0.0.1/' /etc/rondo/ro
 	m.await("test -e /var/log/rondo/rondo.log")
 
 	pid := m.sh(mainPID)
-	m.expect(p.upgrade, "was not restarted")
+	m.expect(p.upgrade, "Restart one node at a time")
 	if now := m.sh(mainPID); now != pid {
 		m.t.Fatalf("the upgrade replaced process %s with %s", pid, now)
 	}
@@ -135,6 +135,38 @@ for node in /srv/rondo-cluster/nodes/127.0.0.[23]; do systemd-run rondo server -
 	m.expect(app+"get key", "value")
 }
 
+// The service and two nodes beside it run the last release, with the setting that its manual has advised.
+func TestDebUpgradesTheLastRelease(t *testing.T) {
+	m := boot(t)
+	const wait = "rondo admin ring wait --healthy; "
+	const startOthers = "for i in 2 3; do systemd-run --unit node$i rondo server --config /srv/rondo-cluster/nodes/127.0.0.$i/rondo.yml; done; "
+	_, install, _ := strings.Cut(block(t, "production.md", "3. Start the nodes", "sudo install"), "'")
+	install, _, _ = strings.Cut(install, "'")
+	m.sh("apt-get install -y /dist/now/*_" + runtime.GOARCH + `.deb; install /dist/released/rondo /usr/bin/rondo
+cd /srv; rondo cert create --user app 127.0.0.1 127.0.0.2 127.0.0.3; cp -r rondo-cluster/nodes/127.0.0.1 rondo-node; ` + install + "\n" + startOthers + wait)
+	m.sh("echo RONDO_UPGRADE_FINISH=manual >>/etc/default/rondo")
+	const app = "cd /srv/rondo-cluster; REDISCLI_AUTH=$(cat passwords/app) redis-cli --tls --cacert ca.crt --user app -c "
+	m.expect(app+"set key value", "OK")
+
+	pid := m.sh(mainPID)
+	out := m.sh("apt-get install -y /dist/next/*.deb")
+	if !strings.Contains(out, "set upgrade.accept: 0.10") || !strings.Contains(out, "Do not restart any node") {
+		t.Fatalf("the package does not refuse the upgrade:\n%s", out)
+	}
+	m.expect(block(t, "install.md", "Upgrade or remove the package", "RONDO_UPGRADE_ACCEPT"), "restart all nodes together")
+	const dropIn = "/etc/systemd/system/rondo.service.d"
+	m.sh("mkdir " + dropIn + `; printf '[Service]\nEnvironment="RONDO_MAXCLIENTS=very many"\n' >` + dropIn + "/a.conf; systemctl daemon-reload")
+	m.expect("! /usr/share/rondo/upgrade-check", "very many")
+	m.sh("rm -r " + dropIn + "; systemctl daemon-reload")
+	if now := m.sh(mainPID); now != pid {
+		t.Fatalf("the upgrade replaced process %s with %s", pid, now)
+	}
+
+	m.sh("systemctl restart rondo node2 node3; " + wait)
+	m.expect(app+"get key", "value")
+	m.expect("/usr/share/rondo/upgrade-check", "Restart one node at a time")
+}
+
 func TestTarballAsAService(t *testing.T) {
 	m := boot(t)
 	file := filepath.Base(built(t, "now/*-linux-"+runtime.GOARCH+".tar.gz"))
@@ -142,4 +174,5 @@ func TestTarballAsAService(t *testing.T) {
 	m.sh("cd /dist/now; " + strings.ReplaceAll(commands, "rondo-*-linux-amd64.tar.gz", file) + "systemctl enable --now rondo")
 	m.await("redis-cli set key value | grep OK")
 	m.expect("redis-cli config set maxclients 777; redis-cli config rewrite", "OK\nOK")
+	m.expect("/usr/local/share/rondo/upgrade-check", "accepts /etc/rondo/rondo.yml")
 }
