@@ -72,6 +72,7 @@ func (c *controller) reconcile(ctx context.Context) (settled bool, err error) {
 		return false, err
 	}
 	s.Now, s.Set, s.Pods = time.Now(), snapshot.Set, snapshot.Pods
+	s.Check = snapshot.Check
 
 	d := decide.Next(c.policy, s, c.memory)
 	// The size must be stored before nodes leave, or their pods would join again.
@@ -86,6 +87,12 @@ func (c *controller) reconcile(ctx context.Context) (settled bool, err error) {
 		}
 		for _, pod := range d.Delete {
 			err = errors.Join(err, c.api.Delete(ctx, pod))
+		}
+		if d.CreateCheck {
+			err = errors.Join(err, c.api.CreateCheck(ctx, snapshot))
+		}
+		if d.DeleteCheck {
+			err = errors.Join(err, c.api.DeleteCheck(ctx, snapshot))
 		}
 	})
 	return d.Set.Settled, err

@@ -1,6 +1,6 @@
 // Command rondo-controller keeps the members of a Rondo cluster and the pods of its StatefulSet at the wanted size.
 //
-//	Kubernetes ──> kube ──┐             ┌──> kube:  replicas, annotations, events
+//	Kubernetes ──> kube ──┐             ┌──> kube:  replicas, annotations, pods, events
 //	                      ├─> decide ───┤
 //	admin port ──> admin ─┘             └──> admin: leave
 //

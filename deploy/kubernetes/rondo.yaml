@@ -33,12 +33,42 @@ data:
     # With this empty file as --config, rondo admin takes the node's TLS settings from the pod's variables.
   start: |
     # Pods 0 to 2 found the ring. Any other pod joins it, and so does a founder that has lost its volume.
+    # With the argument check, the script starts no node. It checks the upgrade of the StatefulSet that $STATEFULSET names.
     set -eu
-    # The first process of a container ignores a signal that it does not handle.
-    trap 'exit 0' TERM
+    # The first process of a container ignores a signal that it does not handle. An interrupted check must not pass.
+    if [ "${1:-}" != check ]; then trap 'exit 0' TERM; fi
     account=/var/run/secrets/kubernetes.io/serviceaccount
     api() { curl -fsS -m 10 --retry 2 --cacert $account/ca.crt -H "Authorization: Bearer $(cat $account/token)" "https://kubernetes.default.svc/$1?pretty=false"; }
     ordinal=${POD_NAME##*-} founders='' member=''
+    # The controller takes a pod's release from the chart. Pods of earlier charts lack the variable.
+    if [ -n "${CHART_RELEASE:-}" ] && ! rondo version | grep -qF "rondo $CHART_RELEASE."; then
+      echo "the chart needs an image of release $CHART_RELEASE, but this image has $(rondo version). Change the image, or clear image.tag" >&2
+      exit 1
+    fi
+    # USER_0 is a JSON object without a password. The hash of USER_0_PASSWORD completes it, and needs no quoting.
+    i=0 users='' user='' password=''
+    export RONDO_USERS="[]" # so that the removal of the last user counts
+    while eval "user=\${USER_$i:-}" && [ -n "$user" ]; do
+      eval "password=\${USER_${i}_PASSWORD:?is empty: put the password into the Secret}"
+      users="$users${users:+,}${user%?},\"hash\":\"$(printf %s "$password" | sha256sum | cut -c 1-64)\"}"
+      export RONDO_USERS="[$users]"
+      i=$((i + 1))
+    done
+    if [ "${1:-}" = check ]; then
+      set -- --stopped
+      for i in 2 1 0; do
+        host=$STATEFULSET-$i.$POD_DOMAIN:18379
+        if curl -fs -m 5 "http://$host/healthz" >/dev/null; then set -- --addr "$host"; fi
+      done
+      if [ "$1" = --stopped ]; then
+        answer=$(api "apis/apps/v1/namespaces/$POD_NAMESPACE/statefulsets/$STATEFULSET")
+        if printf %s "$answer" | grep -q '"readyReplicas"'; then
+          echo "cannot reach the nodes. Allow pods with the label app.kubernetes.io/name: $STATEFULSET-check to reach their port 18379" >&2
+          exit 1
+        fi
+      fi
+      exec rondo upgrade check "$@"
+    fi
     # Scaling down keeps the volume. A node that is no longer a member has noted that in its directory, and the pod begins again as a new node.
     if [ -e "$RONDO_DIR/LEFT" ] || [ -e "$RONDO_DIR/REMOVED" ]; then touch "$RONDO_DIR.joins"; fi
     if [ -e "$RONDO_DIR/LEFT" ]; then
@@ -63,15 +93,6 @@ data:
       host=${POD_NAME%-*}-$i.$POD_DOMAIN
       founders=$founders${founders:+,}$host:17379
       if [ "$ordinal" -lt 3 ] && [ -z "$member" ] && [ "$i" != "$ordinal" ] && serves "$host:18379" >/dev/null; then member=yes; fi
-    done
-    # USER_0 is a JSON object without a password. The hash of USER_0_PASSWORD completes it, and needs no quoting.
-    i=0 users='' user='' password=''
-    export RONDO_USERS="[]" # so that the removal of the last user counts
-    while eval "user=\${USER_$i:-}" && [ -n "$user" ]; do
-      eval "password=\${USER_${i}_PASSWORD:?is empty: put the password into the Secret}"
-      users="$users${users:+,}${user%?},\"hash\":\"$(printf %s "$password" | sha256sum | cut -c 1-64)\"}"
-      export RONDO_USERS="[$users]"
-      i=$((i + 1))
     done
     if [ -n "${RACK_LABEL:-}" ]; then
       RONDO_RACK=$(api "api/v1/nodes/$MACHINE" | sed -n 's|.*"labels":{[^}]*"'"$RACK_LABEL"'":"\([^"]*\)".*|\1|p')
@@ -162,7 +183,7 @@ metadata:
   labels: {app.kubernetes.io/name: rondo}
 rules:
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [rondo], verbs: [list, watch, patch]}
-- {apiGroups: [""], resources: [pods], verbs: [list, watch, delete]}
+- {apiGroups: [""], resources: [pods], verbs: [list, watch, create, delete]}
 - {apiGroups: [""], resources: [events], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -236,7 +257,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: controller
-        image: "registry.example.com/rondo:0.9.0"
+        image: "registry.example.com/rondo:0.10.0"
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -265,19 +286,23 @@ kind: StatefulSet
 metadata:
   name: rondo
   labels: {app.kubernetes.io/name: rondo}
+  annotations: {"rondo/halted":""}
 spec:
   replicas: 3
   minReadySeconds: 30
   serviceName: rondo-nodes
   # No founder is ready before all founders run, so Kubernetes must start them together. Updates still go one pod at a time.
   podManagementPolicy: Parallel
+  # Pauses the rollout until the controller has checked an upgrade from a release before 0.10. The controller then sets the partition to 0.
+  # If a tool would undo that change, remove updateStrategy once the pods run this release.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000000}}
   selector:
     matchLabels: {app.kubernetes.io/name: rondo}
   template:
     metadata:
       labels:
         app.kubernetes.io/name: rondo
-      annotations: {"rondo/settings":"{}"}
+      annotations: {"rondo/release":"0.10","rondo/settings":"{}"}
     spec:
       serviceAccountName: rondo
       # Service links would add variables such as RONDO_PORT, which look like settings.
@@ -307,7 +332,7 @@ spec:
           matchLabels: {app.kubernetes.io/name: rondo}
       containers:
       - name: rondo
-        image: "registry.example.com/rondo:0.9.0"
+        image: "registry.example.com/rondo:0.10.0"
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -318,6 +343,8 @@ spec:
         - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
         - {name: POD_DOMAIN, value: rondo-nodes.$(POD_NAMESPACE).svc}
         - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+        - {name: CHART_RELEASE, value: "0.10"}
+        - {name: STATEFULSET, value: rondo}
         - {name: RONDO_NAME, value: $(POD_NAME)}
         # Kubernetes 1.35 and later copy this label from the machine. Without the label, the node has no rack.
         - {name: RONDO_RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
@@ -388,4 +415,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 8c73e69f4b9d6e4b
+# Checksum: 3bd03b2c8d2db392

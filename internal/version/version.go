@@ -1,4 +1,4 @@
 package version
 
 // Number is the release that this source is, or builds on. deploy/package/version reads this line.
-const Number = "0.9.0"
+const Number = "0.10.0"

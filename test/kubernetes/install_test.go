@@ -14,7 +14,7 @@ func TestPlainManifest(t *testing.T) {
 	// The API server refuses a manifest that changes an immutable field of the first released manifest.
 	first := s.run(fmt.Sprintf("git -c safe.directory='*' -C %q show 010f5807:deploy/kubernetes/rondo.yaml", checkout(".")))
 	s.apply(strings.Replace(first, "replicas: 3", "replicas: 0", 1))
-	s.apply(fitToMachine(s.read(checkout("deploy/kubernetes/rondo.yaml"))))
+	s.apply(fitToMachine(s.read(checkout(manifestPath))))
 	founders := s.awaitSize(3)
 	s.load.start()
 	s.expect(s.dialer.sentinelPort(), "SENTINEL MASTERS", "27379")

@@ -4,8 +4,6 @@ package kubernetes
 
 import (
 	"net"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
@@ -88,24 +86,5 @@ func TestLostVolume(t *testing.T) {
 	if after[0] == before[0] || !slices.Equal(after[1:], before[1:]) {
 		t.Errorf("the members are %v, and were %v; want only the first replaced", after, before)
 	}
-	s.load.finish()
-}
-
-func TestUpgrade(t *testing.T) {
-	s := newScenario(t, long)
-	released := filepath.Join(os.Getenv(stateVariable), "released", chartPath)
-	s.step(`helm install rondo %q --values "$SMALL" --set image.tag=released,replicaCount=4,settings.maxclients=5000`, released)
-	founders := s.awaitSize(4)[:3]
-	s.load.start()
-	s.step("helm upgrade rondo %q --reuse-values --set replicaCount=3", released) // keeps the volume of rondo-3
-	s.awaitMembers(founders)
-
-	s.upgrade("image.tag=") // the chart's version
-	s.awaitMembers(founders)
-	s.expect(s.dialer.forwardPort(), "CONFIG GET maxclients", "5000")
-	s.upgrade("replicaCount=5")
-	s.awaitSize(5)
-	s.upgrade("replicaCount=3")
-	s.awaitMembers(founders)
 	s.load.finish()
 }

@@ -50,6 +50,8 @@ func TestChartRefusesMistakes(t *testing.T) {
 		{"backup.credentialsSecret=a", "need a repository"},
 		{"backup.claim=a,backup.keySecret=b", "encrypts nothing"},
 		{"backup.claim=a,backup.publicKeys={AGE-SECRET-KEY-1}", "does not match"},
+		{"upgrade.accept=yes", "must be one of"},
+		{"upgrade.gate=true,standalone=true", "needs the controller"},
 		{"fullnameOverride=a.b", "Rename the release"},
 	} {
 		if _, err := try("helm", "template", "rondo", checkout(chart), "--set", c.values); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -69,11 +71,12 @@ func TestChartRendersItsValues(t *testing.T) {
 		{"image.repository=a/rondo", `image: "a/rondo:` + version.Number + `"`},
 		{"image.repository=a/rondo,image.tag=", `image: "a/rondo:` + version.Number + `"`},
 		{"image.repository=a/rondo,image.tag=mine", `image: "a/rondo:mine"`},
+		{"upgrade.accept=0.10", `RONDO_UPGRADE_ACCEPT, value: "0.10"`},
 		{"podLabels.team=shop", "team: shop"},
 		{"service.type=NodePort", "type: NodePort"},
 		{"standalone=true", "replicas: 1\n"},
 		{"standalone=true,replicaCount=0", "replicas: 0\n"},
-		{"tier=null,service=null,podLabels=null,standalone=null", "replicas: 3\n"}, // as after --reuse-values from release 0.4
+		{"tier=null,service=null,podLabels=null,standalone=null,upgrade=null", "replicas: 3\n"}, // as after --reuse-values from release 0.4
 	} {
 		if out := run(t, "helm", "template", "rondo", checkout(chart), "--set", c.values); !strings.Contains(out, c.want) {
 			t.Errorf("%s: the objects lack %q", c.values, c.want)

@@ -45,6 +45,9 @@ func (d *step) converge() {
 		set.Size = d.autoscale(set.Size)
 	}
 	d.sizePods()
+	if restarting := d.upgrade(); restarting {
+		return
+	}
 	d.guardRollout()
 	d.replaceFailedPods()
 	if d.Ring == nil {
@@ -157,6 +160,9 @@ func (d *step) leave(members []Member) {
 
 // podsAtRest reports whether no pod is stopping, and no rollout is going to stop one.
 func (d *step) podsAtRest() bool {
+	if d.upgradeIsDue() {
+		return false
+	}
 	return !d.Set.Outdated && d.Set.Halted == "" && !slices.ContainsFunc(d.Pods, func(p Pod) bool {
 		return p.Terminating() || d.awaitsUpdate(p)
 	})

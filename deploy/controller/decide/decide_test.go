@@ -43,6 +43,12 @@ func summary(d Decision) string {
 	if d.Set.Partition > 0 {
 		text += fmt.Sprint(" partition=", d.Set.Partition)
 	}
+	if d.CreateCheck {
+		text += " +check"
+	}
+	if d.DeleteCheck {
+		text += " -check"
+	}
 	for _, e := range d.Events {
 		text += " " + e.Reason
 	}

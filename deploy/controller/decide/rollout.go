@@ -6,7 +6,7 @@ import "slices"
 // revision to any pod that is deleted or evicted.
 func (d *step) guardRollout() {
 	set := &d.out.Set
-	if set.Halted == "" && set.Partition > 0 { // the user controls this rollout
+	if set.Halted == "" && set.Partition > 0 { // the user or the Gate controls this rollout
 		return
 	}
 	set.Halted, set.Partition = "", 0

@@ -33,6 +33,7 @@ type State struct {
 	Ring      *Ring // nil if no member has answered
 	RingError error // why Ring is nil
 	Advice    *Advice
+	Check     *Check // nil if no such pod exists
 }
 
 // Set is the StatefulSet.
@@ -41,6 +42,7 @@ type Set struct {
 	Revision  string // the revision that a rollout gives to the pods; empty if the user deletes the pods by hand
 	Rolling   bool   // a rollout has not reached all pods
 	Outdated  bool   // Revision and Rolling do not reflect the latest change yet
+	Release   string // of the chart that has made the pod template; empty before 0.10
 	Replicas  int
 	Partition int // a rollout skips the pods with lower ordinals
 
@@ -64,6 +66,7 @@ type Pod struct {
 	UID        string
 	IP         string
 	Revision   string
+	Release    string    // as in Set
 	Failing    bool      // it has no machine, or its container cannot start or keeps exiting
 	ReadySince time.Time // zero if it is not ready
 	DeletedAt  time.Time // zero if it is not terminating
@@ -109,6 +112,8 @@ type Decision struct {
 	Delete []Pod
 	Events []Event
 	Memory Memory
+
+	CreateCheck, DeleteCheck bool // the pod of State.Check
 }
 
 // Event says what the controller does or waits for. Its text stays the same while the situation lasts.

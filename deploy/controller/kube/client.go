@@ -48,7 +48,9 @@ func New(config *rest.Config, namespace, name string) (c *Client, err error) {
 		return nil, err
 	}
 	byName := fields.OneTermEqualSelector("metadata.name", name)
-	byLabel := func(o *meta.ListOptions) { o.LabelSelector = "app.kubernetes.io/name=" + name }
+	byLabel := func(o *meta.ListOptions) {
+		o.LabelSelector = fmt.Sprintf("%s in (%s,%s)", nameLabel, name, decide.CheckName(name))
+	}
 	c.sets = cache.NewSharedInformer(cache.NewListWatchFromClient(c.apps, "statefulsets", namespace, byName), &apps.StatefulSet{}, 0)
 	c.pods = cache.NewSharedInformer(cache.NewFilteredListWatchFromClient(c.core, "pods", namespace, byLabel), &core.Pod{}, 0)
 	notify := func(any) {

@@ -32,18 +32,25 @@ const (
 	settledKey     = "rondo/settled" // holds the size, so that a script cannot mistake the state before its change for the result
 )
 
+const (
+	releaseKey = "rondo/release" // an annotation of the pods
+	nameLabel  = "app.kubernetes.io/name"
+)
+
 // Snapshot is the StatefulSet with its pods.
 type Snapshot struct {
-	Set  decide.Set
-	Pods []decide.Pod
+	Set   decide.Set
+	Pods  []decide.Pod
+	Check *decide.Check
 
 	object *apps.StatefulSet
+	check  *core.Pod
 }
 
 func snapshotOf(s *apps.StatefulSet, pods []*core.Pod) Snapshot {
 	a := s.Annotations
 	snapshot := Snapshot{object: s, Set: decide.Set{
-		Name: s.Name, Replicas: int(ptr.Deref(s.Spec.Replicas, 1)), Partition: partitionOf(s),
+		Name: s.Name, Replicas: int(ptr.Deref(s.Spec.Replicas, 1)), Partition: partitionOf(s), Release: s.Spec.Template.Annotations[releaseKey],
 		Deleted: s.DeletionTimestamp != nil, FirstOrdinal: int(ptr.Deref(s.Spec.Ordinals, apps.StatefulSetOrdinals{}).Start),
 		Outdated: s.Status.ObservedGeneration < s.Generation, Autoscaling: autoscalingOf(a[autoscalingKey]),
 		Size: number(a[sizeKey]), KnownReplicas: number(a[replicasKey]), Halted: a[haltedKey], Settled: a[settledKey] != "",
@@ -55,6 +62,8 @@ func snapshotOf(s *apps.StatefulSet, pods []*core.Pod) Snapshot {
 	for _, p := range pods {
 		if ordinal := decide.Ordinal(s.Name, p.Name); ordinal != decide.None {
 			snapshot.Pods = append(snapshot.Pods, podOf(p, ordinal))
+		} else if p.Name == decide.CheckName(s.Name) {
+			snapshot.Check, snapshot.check = checkOf(p), p
 		}
 	}
 	slices.SortFunc(snapshot.Pods, func(a, b decide.Pod) int { return cmp.Compare(a.Ordinal, b.Ordinal) })
@@ -97,7 +106,7 @@ func partitionOf(s *apps.StatefulSet) int {
 func podOf(p *core.Pod, ordinal int) decide.Pod {
 	pod := decide.Pod{
 		Ordinal: ordinal, UID: string(p.UID), IP: p.Status.PodIP, Revision: p.Labels[apps.StatefulSetRevisionLabel],
-		Failing: slices.ContainsFunc(p.Status.ContainerStatuses, fails),
+		Failing: slices.ContainsFunc(p.Status.ContainerStatuses, fails), Release: p.Annotations[releaseKey],
 	}
 	for _, c := range p.Status.Conditions {
 		if c.Type == core.PodReady && c.Status == core.ConditionTrue {

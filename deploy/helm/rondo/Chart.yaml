@@ -1,5 +1,5 @@
 apiVersion: v2
 name: rondo
 description: A cluster of Rondo, the leaderless store that speaks the Redis protocol
-version: 0.9.0
+version: 0.10.0
 kubeVersion: ">=1.28.0-0"

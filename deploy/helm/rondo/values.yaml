@@ -12,6 +12,13 @@ image:
   pullPolicy: ""
 imagePullSecrets: []
 
+# The upgrade from a release before 0.10, which restarts all pods together.
+upgrade:
+  # "0.10", in quotes, accepts that this upgrade cannot be undone. It is needed with upgrade.finish: manual, or an unfinished manual upgrade.
+  accept: ""
+  # Pauses the rollout until the controller has checked the upgrade. Set it if you apply the output of helm template, as Argo CD does.
+  gate: false
+
 # The number of pods: at least 3, or 0 to stop the cluster.
 replicaCount: 3
 # Lets the capacity advice choose the number of pods. Set resources.limits.cpu too. replicaCount then counts only if it is 0.

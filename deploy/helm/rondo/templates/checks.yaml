@@ -16,6 +16,9 @@
 {{- if and $auto.enabled (or .Values.standalone .Values.autoscaled) }}
 {{- fail "autoscaling.enabled works neither with standalone nor with autoscaled, which is for an external autoscaler" }}
 {{- end }}
+{{- if and (.Values.upgrade).gate .Values.standalone }}
+{{- fail "upgrade.gate needs the controller, which a standalone release does not have" }}
+{{- end }}
 {{- if gt (int $auto.minReplicas) (int $auto.maxReplicas) }}
 {{- fail "autoscaling.minReplicas is above autoscaling.maxReplicas" }}
 {{- end }}

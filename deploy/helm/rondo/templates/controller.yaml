@@ -14,7 +14,7 @@ metadata:
   labels: {{ include "rondo.labels" . }}
 rules:
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $set }}], verbs: [list, watch, patch]}
-- {apiGroups: [""], resources: [pods], verbs: [list, watch, delete]}
+- {apiGroups: [""], resources: [pods], verbs: [list, watch, create, delete]}
 - {apiGroups: [""], resources: [events], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

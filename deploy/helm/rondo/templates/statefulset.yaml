@@ -1,8 +1,14 @@
 {{- $name := include "rondo.name" . -}}
 {{- $size := include "rondo.size" . | fromJson }}
 {{- $annotations := merge (include "rondo.settings" . | fromJson) (.Values.podAnnotations | default dict) }}
+{{- $_ := set $annotations "rondo/release" (regexFind "^[0-9]+[.][0-9]+" .Chart.Version) }}
 {{- if .Values.standalone }}
 {{- $_ := set $annotations "rondo/standalone" "yes" }}
+{{- end }}
+{{- $gate := (.Values.upgrade).gate }}
+{{- if $gate }}
+{{- /* A controller would take the gate for the partition of a rollout that it has stopped. */}}
+{{- $_ := set $size.annotations "rondo/halted" "" }}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -18,6 +24,11 @@ spec:
   serviceName: {{ $name }}-nodes
   # No founder is ready before all founders run, so Kubernetes must start them together. Updates still go one pod at a time.
   podManagementPolicy: Parallel
+  {{- if $gate }}
+  # Pauses the rollout until the controller has checked an upgrade from a release before 0.10. The controller then sets the partition to 0.
+  # If a tool would undo that change, remove updateStrategy once the pods run this release.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 1000000}}
+  {{- end }}
   selector:
     matchLabels: {{ include "rondo.labels" . }}
   template:
@@ -51,7 +62,12 @@ spec:
         env:
         {{- include "rondo.podNames" . | nindent 8 }}
         - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+        - {name: CHART_RELEASE, value: {{ get $annotations "rondo/release" | quote }}}
+        - {name: STATEFULSET, value: {{ $name }}}
         - {name: RONDO_NAME, value: $(POD_NAME)}
+        {{- with (.Values.upgrade).accept }}
+        - {name: RONDO_UPGRADE_ACCEPT, value: {{ quote . }}}
+        {{- end }}
         {{- with .Values.racks.nodeLabel }}
         - {name: RACK_LABEL, value: {{ quote . }}}
         - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
