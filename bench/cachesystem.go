@@ -77,7 +77,8 @@ func (c cacheSystem) startMemcached(ctx context.Context, server Server, dir stri
 	}
 	server.Args = append(server.Args, "-u", me.Username, "-l", nodeHost, "-p", "{port}", "-t", "2")
 	n := c.nodeOf(server, dir)
-	if n.port, err = proc.FreePort(); err != nil {
+	n.ports, err = proc.ReservePorts()
+	if err != nil {
 		return err
 	}
 	if err := n.launch(); err != nil {

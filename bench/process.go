@@ -68,9 +68,6 @@ const (
 	stopGrace = 20 * time.Second
 	// replyLimit is how long a server may take to answer. After a pause, Redis stands still while its log waits for the disk.
 	replyLimit = 30 * time.Second
-	// startTries bounds new ports after a server that ended at once: another
-	// process may have taken one of its ports in between.
-	startTries = 3
 	// logLines is how many lines of a server's log an error quotes.
 	logLines = 10
 )
@@ -78,18 +75,15 @@ const (
 // nodeHost is where all servers listen.
 const nodeHost = "127.0.0.1"
 
-// The distances of a Rondo node's other ports from its client port.
-const forwardDistance, peerDistance, gossipDistance, adminDistance = 1000, 10000, 11000, 12000
-
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 // process is a Server that this package runs, alone or as a node of a system.
 type process struct {
 	*proc.Process // nil until launch
 	server        Server
-	port          int
-	dir           string // of its data
-	workDir       string // empty: that of this program
+	ports         *proc.Ports // reserved until end
+	dir           string      // of its data
+	workDir       string      // empty: that of this program
 	logPath       string
 	core          int             // -1: not pinned
 	memory        int64           // limit in bytes, including the page cache; 0: none
@@ -97,37 +91,29 @@ type process struct {
 	group         *machine.Cgroup // enforces these limits from launch until stop
 }
 
-func (p *process) addr() string { return hostPort(nodeHost, p.port) }
+func (p *process) addr() string { return p.ports.Addr(0) }
 
 // forward and admin are ports of a Rondo node.
-func (p *process) forward() string { return hostPort(nodeHost, p.port+forwardDistance) }
-func (p *process) admin() string   { return hostPort(nodeHost, p.port+adminDistance) }
+func (p *process) forward() string { return p.ports.Addr(proc.ForwardDistance) }
+func (p *process) admin() string   { return p.ports.Addr(proc.AdminDistance) }
 
 // start launches the server at a free port, in the directory of its data, and waits until it answers PING.
 func (p *process) start(ctx context.Context) (err error) {
 	p.workDir = p.dir
-	var errs []error
-	for range startTries {
-		if p.port, err = proc.FreePort(); err != nil {
-			return err
-		}
-		if err := p.launch(); err != nil {
-			return err
-		}
-		err := p.await(ctx, p.addr(), "PING", func(reply string) bool { return strings.HasPrefix(reply, "+PONG") })
-		if err == nil {
-			return nil
-		}
-		ended := p.Exited()
-		errs = append(errs, p.explain("no answer to PING from", err), p.stop())
-		if !ended || ctx.Err() != nil {
-			break
-		}
+	p.ports, err = proc.ReservePorts()
+	if err != nil {
+		return err
 	}
-	return errors.Join(errs...)
+	if err := p.launch(); err != nil {
+		return err
+	}
+	if err := p.await(ctx, p.addr(), "PING", func(reply string) bool { return strings.HasPrefix(reply, "+PONG") }); err != nil {
+		return errors.Join(p.explain("no answer to PING from", err), p.stop())
+	}
+	return nil
 }
 
-// launch starts the program at p.port, and does not wait for it. After the program has ended, launch starts it again with its data.
+// launch starts the program at p.ports, and does not wait for it. After the program has ended, launch starts it again with its data.
 func (p *process) launch() error {
 	path, err := absolute(p.server.Path)
 	if err != nil {
@@ -136,7 +122,7 @@ func (p *process) launch() error {
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
 		return err
 	}
-	cmd := exec.Command(path, p.server.args(p.port, p.dir)...)
+	cmd := exec.Command(path, p.server.args(p.ports.First, p.dir)...)
 	if p.memory > 0 {
 		if err := p.removeGroup(); err != nil {
 			return err
@@ -202,7 +188,10 @@ func (p *process) removeGroup() error {
 }
 
 // end stops the server and removes its data. Its log stays, for the caller to keep or remove.
-func (p *process) end() error { return errors.Join(p.stop(), os.RemoveAll(p.dir)) }
+func (p *process) end() error {
+	defer p.ports.Release()
+	return errors.Join(p.stop(), os.RemoveAll(p.dir))
+}
 
 // await repeats a command at one of the server's addresses until the reply is the wanted one.
 func (p *process) await(ctx context.Context, addr, command string, wanted func(reply string) bool) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -134,28 +133,30 @@ func (c rondoCluster) start(ctx context.Context, dir string) (_ *system, err err
 			err = errors.Join(err, s.end())
 		}
 	}()
-	ports, err := freePorts(c.nodes)
-	if err != nil {
-		return nil, err
+	blocks := make([]*proc.Ports, c.nodes)
+	for i := range blocks {
+		if blocks[i], err = proc.ReservePorts(); err != nil {
+			return nil, err
+		}
 	}
 	advertised := nodeHost
 	if c.network != nil {
 		advertised = proxyHost
 	}
 	var founders []string
-	for _, port := range ports {
-		founders = append(founders, hostPort(advertised, port+gossipDistance))
+	for _, ports := range blocks {
+		founders = append(founders, hostPort(advertised, ports.First+proc.GossipDistance))
 	}
-	for i, port := range ports {
+	for i, ports := range blocks {
 		if c.network != nil {
-			if _, err := c.network.Proxy(hostPort(proxyHost, port+peerDistance), hostPort(nodeHost, port+peerDistance)); err != nil {
+			if _, err := c.network.Proxy(hostPort(proxyHost, ports.First+proc.PeerDistance), ports.Addr(proc.PeerDistance)); err != nil {
 				return nil, err
 			}
 		}
 		n := s.nodeOf(RondoServer(c.name, c.path, append([]string{
 			"--founders", strings.Join(founders, ","), "--gossip", founders[i], "--peer-advertise", advertised, "--replicas", strconv.Itoa(min(c.nodes, 3)),
 		}, c.args...)...), dir)
-		n.port = port
+		n.ports = ports
 		if err := n.launch(); err != nil {
 			return nil, err
 		}
@@ -171,21 +172,6 @@ func (c rondoCluster) start(ctx context.Context, dir string) (_ *system, err err
 	return s, nil
 }
 
-// freePorts returns the client ports of so many Rondo nodes.
-func freePorts(nodes int) (ports []int, err error) {
-	for len(ports) < nodes {
-		port, err := proc.FreePort()
-		if err != nil {
-			return nil, err
-		}
-		// All ports of a node end in the same three digits.
-		if !slices.ContainsFunc(ports, func(p int) bool { return p%forwardDistance == port%forwardDistance }) {
-			ports = append(ports, port)
-		}
-	}
-	return ports, nil
-}
-
 // startReplicated starts a primary and o.Nodes-1 replicas of it, each with an append-only file that is synced every second.
 func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (*system, error) {
 	s := &system{name: name}
@@ -196,7 +182,7 @@ func startReplicated(ctx context.Context, o ClusterOptions, name, dir string) (*
 			return nil, errors.Join(err, s.end())
 		}
 		s.nodes = append(s.nodes, &n)
-		extra = []string{"--replicaof", nodeHost, strconv.Itoa(s.nodes[0].port), "--repl-diskless-sync-delay", "0"}
+		extra = []string{"--replicaof", nodeHost, strconv.Itoa(s.nodes[0].ports.First), "--repl-diskless-sync-delay", "0"}
 	}
 	primary, replicas := s.nodes[0], o.Nodes-1
 	err := primary.await(ctx, primary.addr(), "INFO replication", func(info string) bool { return strings.Count(info, "state=online") >= replicas })

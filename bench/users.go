@@ -237,7 +237,7 @@ func (t usersTurn) startJob(job BatchJob) (*proc.Process, error) {
 		}
 	}
 	args := []string{
-		"-h", nodeHost, "-p", strconv.Itoa(first.port + forwardDistance), "--user", batchUser, "-a", "any",
+		"-h", nodeHost, "-p", strconv.Itoa(first.ports.First + proc.ForwardDistance), "--user", batchUser, "-a", "any",
 		"-c", "50", "-P", "100", "-t", "set", "-n", "2000000000", "--csv",
 	}
 	if job.Keys > 1 {

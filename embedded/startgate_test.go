@@ -28,15 +28,15 @@ func (l heldLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// twoPorts returns the client ports of two nodes. All ports of a node end in the same three digits.
+// twoPorts reserves the client ports of two nodes.
 func twoPorts(t *testing.T) (ports [2]int) {
-	for ports[0]%1000 == ports[1]%1000 {
-		for i := range ports {
-			var err error
-			if ports[i], err = proc.FreePort(); err != nil {
-				t.Fatal(err)
-			}
+	for i := range ports {
+		block, err := proc.ReservePorts()
+		if err != nil {
+			t.Fatal(err)
 		}
+		t.Cleanup(block.Release)
+		ports[i] = block.First
 	}
 	return ports
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // errorCase is a command that fails after others that do not matter.
@@ -136,13 +138,12 @@ func TestPasswordErrorsEqualRedis(t *testing.T) {
 }
 
 func TestClusterErrorsEqualRedis(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, err := proc.ReservePorts()
 	if err != nil {
 		t.Fatal(err)
 	}
-	port := l.Addr().(*net.TCPAddr).Port
-	_ = l.Close()
-	r := startRedis(t, "--bind", "127.0.0.1", "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(port))
+	t.Cleanup(ports.Release)
+	r := startRedis(t, "--bind", "127.0.0.1", "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(ports.First))
 	for _, c := range []errorCase{
 		{ErrSlotOnly, "CLUSTER COUNTKEYSINSLOT 16384", ""},
 		{ErrSlotOrKeyCount, "CLUSTER GETKEYSINSLOT 0 -1", ""},

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/rondokv/rondo/internal/proc"
 )
 
 // fakeServer answers each command with what reply says of its number and its
@@ -171,14 +173,12 @@ func TestOpenLoopSeesAStall(t *testing.T) {
 }
 
 func TestRunReportsAServerThatIsGone(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, err := proc.ReservePorts()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	o := testOptions(l.Addr().String())
+	t.Cleanup(ports.Release)
+	o := testOptions(ports.Addr(0))
 	if _, err := Run(t.Context(), o, io.Discard); err == nil || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("err = %v", err)
 	}

@@ -71,8 +71,9 @@ func Addr(host string, port int) string { return net.JoinHostPort(host, strconv.
 
 // Cluster owns the processes and the clients of one system.
 type Cluster struct {
-	Port, SecondPort int // free ports; the ports that Rondo derives from Port are free too
+	Port, SecondPort int // reserved, with the ports that Rondo derives from Port
 
+	ports   *proc.Ports
 	dir     string
 	servers []server
 	closers []func()
@@ -84,11 +85,11 @@ type server struct {
 }
 
 func newCluster(dir string) (*Cluster, error) {
-	port, err := proc.FreePort()
+	ports, err := proc.ReservePorts()
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{Port: port, SecondPort: port + proc.DerivedPorts()[1], dir: dir}
+	c := &Cluster{Port: ports.First, SecondPort: ports.First + proc.ForwardDistance, ports: ports, dir: dir}
 	for _, host := range Hosts() {
 		if err := os.Mkdir(c.Dir(host), 0o755); err != nil {
 			return nil, err
@@ -172,4 +173,5 @@ func (c *Cluster) stop() {
 	for _, s := range c.servers {
 		s.Kill()
 	}
+	c.ports.Release()
 }

@@ -2,9 +2,11 @@ package rondotest
 
 import (
 	"net"
+	"runtime"
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/internal/proc"
 	"github.com/rondokv/rondo/test/harness"
 )
 
@@ -20,7 +22,9 @@ func TestKilledNodeIsGoneAndReturnsWithItsData(t *testing.T) {
 		}
 		ln.Close()
 	}
-	if udpFree(c.ClusterAddrs()[0]) {
+	_, port := harness.HostPort(t, c.ClusterAddrs()[0])
+	runtime.GC() // would close a reservation that nothing refers to
+	if proc.ReservePortsAt(port) != nil {
 		t.Error("another cluster could take the ports")
 	}
 	c.Restart(t, 0)

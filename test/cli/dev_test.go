@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cmd/rondo/dev"
+	"github.com/rondokv/rondo/test/harness"
 )
 
 // startDev starts rondo dev and waits for its line of JSON.
@@ -58,14 +59,28 @@ func gone(c dev.Cluster) error {
 	return nil
 }
 
+// threePorts reserves three consecutive client ports, and returns the first.
+func threePorts(t *testing.T) string {
+	reserved := map[int]bool{}
+	for {
+		reserved[harness.ReservePort(t)] = true
+		for port := range reserved {
+			if reserved[port+1] && reserved[port+2] {
+				return fmt.Sprint(port)
+			}
+		}
+	}
+}
+
 // rondo dev works for scripts: it prints one line of JSON, stops all nodes at the end, and starts the same cluster again from its
 // directory.
 func TestDev(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "dev")
+	port := threePorts(t) // the ports must stay free between the two runs
 	var first dev.Cluster
 	for round := range 2 {
 		var errs bytes.Buffer
-		cmd, c := startDev(t, &errs, "--nodes", "3", "--replicas", "2", "--dir", dir, "--port", "0")
+		cmd, c := startDev(t, &errs, "--nodes", "3", "--replicas", "2", "--dir", dir, "--port", port)
 		if len(c.Nodes) != 3 || c.Replicas != 2 {
 			t.Fatalf("%+v", c)
 		}

@@ -5,8 +5,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -32,33 +30,9 @@ func newCluster(t *testing.T, n int, args ...string) *testCluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	moveTo(c, ownLoopback(t))
+	t.Cleanup(c.ReleasePorts)
 	c.SetCommands(rondo(), append([]string{"--cache.rows", "1mb", "--cache.blocks", "8mb", "--partition.slots", "1024"}, args...))
 	return &testCluster{Cluster: c, running: make([]*exec.Cmd, n)}
-}
-
-// ownLoopback returns an address of this machine at which no other process takes ports, if there is one; otherwise 127.0.0.1,
-// from which outgoing connections take ports. So a port that was found free is still free when a node binds it.
-func ownLoopback(t *testing.T) string {
-	t.Helper()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.N(254), rand.N(256), 1+rand.N(254))
-	ln, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-	if err != nil {
-		return "127.0.0.1"
-	}
-	_ = ln.Close() // nothing was accepted
-	return host
-}
-
-// moveTo changes the nodes' addresses to another address of this machine.
-func moveTo(c *dev.Cluster, host string) {
-	for i := range c.Nodes {
-		n := &c.Nodes[i]
-		for _, at := range []*string{&n.Clients, &n.Forward, &n.Peer, &n.Gossip, &n.Admin} {
-			_, port, _ := net.SplitHostPort(*at)
-			*at = net.JoinHostPort(host, port)
-		}
-	}
 }
 
 // start starts node i, with further arguments.

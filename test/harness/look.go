@@ -28,7 +28,7 @@ func (n *Node) Run(args ...string) ([]byte, error) { return n.RunWithin(6*lookWi
 
 // RunWithin is like Run, for a command that may take longer.
 func (n *Node) RunWithin(limit time.Duration, args ...string) ([]byte, error) {
-	argv := slices.Concat(n.enter, []string{n.Options.Binary}, args, []string{"--addr", loopback(n.port + adminDistance)})
+	argv := slices.Concat(n.enter, []string{n.Options.Binary}, args, []string{"--addr", loopback(n.port + proc.AdminDistance)})
 	cmd := exec.Command(argv[0], argv[1:]...)
 	var out, complaint bytes.Buffer
 	cmd.Env, cmd.Stdout, cmd.Stderr = cleanEnvironment(), &out, &complaint

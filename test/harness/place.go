@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"bytes"
 	"io/fs"
 	"net"
 	"os"
@@ -52,19 +51,15 @@ func DirBytes(dir string) (sum float64) {
 	return sum
 }
 
-func mustPort(t testing.TB) int {
+// ReservePort returns a free port on loopback. No other test gets it, or the ports that a node derives from it, until this test ends.
+func ReservePort(t testing.TB) int {
 	t.Helper()
-	port, err := proc.FreePort()
+	ports, err := proc.ReservePorts()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return port
-}
-
-// portTaken says whether a server's log tells that another process was faster.
-func portTaken(log string) bool {
-	text, err := os.ReadFile(log)
-	return err == nil && (bytes.Contains(text, []byte("in use")) || bytes.Contains(text, []byte("bind:")))
+	t.Cleanup(ports.Release)
+	return ports.First
 }
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

@@ -59,28 +59,21 @@ func startRedis(t testing.TB, program string, argsFor func(port int) []string, r
 func startServer(t testing.TB, program string, argsFor func(port int) []string, ready func(addr string) bool) *Redis {
 	t.Helper()
 	place := newPlace(t, "redis")
-	r := &Redis{t: t, Log: place.log}
+	port := ReservePort(t)
+	r := &Redis{t: t, Addr: loopback(port), Log: place.log}
+	r.argv = append([]string{program, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", place.dir}, argsFor(port)...)
 	t.Cleanup(func() {
 		if r.running != nil {
 			r.running.Kill()
 		}
 	})
-	for attempt := 1; ; attempt++ {
-		port := mustPort(t)
-		r.Addr = loopback(port)
-		r.argv = append([]string{program, "--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", place.dir}, argsFor(port)...)
-		var err error
-		if r.running, err = startProcess(r.Log, nil, r.argv...); err != nil {
-			t.Fatal(err)
-		}
-		if err = await(r.running, "answer to PING", func() bool { return ready(r.Addr) }); err == nil {
-			return r
-		}
-		r.running.Kill()
-		if attempt == 5 || !portTaken(r.Log) {
-			t.Fatalf("%s: %v\n%s", program, err, logTail(r.Log))
-		}
+	var err error
+	r.running, err = startProcess(r.Log, nil, r.argv...)
+	Must(t, err)
+	if err := await(r.running, "answer to PING", func() bool { return ready(r.Addr) }); err != nil {
+		t.Fatalf("%s: %v\n%s", program, err, logTail(r.Log))
 	}
+	return r
 }
 
 // Kill ends the server at once (SIGKILL).

@@ -34,8 +34,8 @@ func StartRing(t testing.TB, size int, o Options) *Ring {
 func startRing(t testing.TB, size int, o Options, equip func(*Node)) *Ring {
 	t.Helper()
 	r := &Ring{Options: o, Patience: Patience, t: t, equip: equip}
-	for i, port := range freePorts(t, size) {
-		r.Add(r.newNode(t, fmt.Sprintf("rondo%d", i+1), port, o))
+	for i := range size {
+		r.Add(r.newNode(t, fmt.Sprintf("rondo%d", i+1), o))
 	}
 	for _, n := range r.Nodes {
 		n.Options.Flags = append(n.Options.Flags, "--founders", gossipAddresses(r.Nodes))
@@ -45,14 +45,14 @@ func startRing(t testing.TB, size int, o Options, equip func(*Node)) *Ring {
 }
 
 // newNode returns a node that is not started yet.
-func (r *Ring) newNode(t testing.TB, name string, port int, o Options) *Node {
+func (r *Ring) newNode(t testing.TB, name string, o Options) *Node {
 	place := newPlace(t, name)
 	n := &Node{Number: len(r.all) + 1, IP: "127.0.0.1", t: t, Options: o, Dir: place.dir + "/data", Log: place.log}
 	n.SetBinary(o.Binary)
 	if r.equip != nil {
 		r.equip(n)
 	}
-	n.setPort(port)
+	n.setPort(ReservePort(t))
 	n.Options.Flags = append(slices.Clone(o.Flags), "--peer", n.Peer, "--gossip", n.Gossip)
 	if o.Named {
 		n.Options.Flags = append(n.Options.Flags, "--name", name)
@@ -121,7 +121,7 @@ func (r *Ring) Running() []*Node {
 // Join starts a node that asks to be admitted, and returns at once. The caller must Add the node.
 func (r *Ring) Join(t testing.TB, name string, o Options) *Node {
 	t.Helper()
-	n := r.newNode(t, name, freePorts(t, 1)[0], o)
+	n := r.newNode(t, name, o)
 	if o.Dir != "" {
 		n.Dir = o.Dir
 	}
@@ -302,26 +302,6 @@ func (r *Ring) Primaries(asked *Node) func(key string) *Node {
 		}
 	}
 	return func(key string) *Node { return bySlot[SlotOf(key)] }
-}
-
-// freePorts are ports of which no two have a derived port in common.
-func freePorts(t testing.TB, count int) (ports []int) {
-	t.Helper()
-	taken := map[int]bool{26379: true, 27379: true, 28379: true} // a node may be a Sentinel too
-	for deadline := time.Now().Add(readyWithin); len(ports) < count; {
-		if time.Now().After(deadline) {
-			t.Fatal(proc.ErrNoPort)
-		}
-		port := mustPort(t)
-		if slices.ContainsFunc(proc.DerivedPorts(), func(d int) bool { return taken[port+d] }) {
-			continue
-		}
-		for _, d := range proc.DerivedPorts() {
-			taken[port+d] = true
-		}
-		ports = append(ports, port)
-	}
-	return ports
 }
 
 // Slots is how many slots a cluster has.

@@ -54,10 +54,13 @@ func (n *Node) String() string { return fmt.Sprint("node ", n.Number) }
 // setPort sets all addresses.
 func (n *Node) setPort(port int) {
 	at := func(distance int) string { return net.JoinHostPort(n.IP, strconv.Itoa(port+distance)) }
-	n.port, n.Clients, n.Forward, n.Peer, n.Gossip, n.Admin = port, at(0), at(1000), at(10000), at(11000), at(adminDistance)
+	n.port = port
+	n.Clients = at(0)
+	n.Forward = at(proc.ForwardDistance)
+	n.Peer = at(proc.PeerDistance)
+	n.Gossip = at(proc.GossipDistance)
+	n.Admin = at(proc.AdminDistance)
 }
-
-const adminDistance = 12000
 
 // StartRondo starts a node and waits until it answers. The node ends with the
 // test.
@@ -71,17 +74,10 @@ func StartRondo(t testing.TB, o Options) *Node {
 	if n.Dir == "" {
 		n.Dir = filepath.Join(place.dir, "data")
 	}
+	n.setPort(cmp.Or(o.Port, ReservePort(t)))
 	t.Cleanup(n.end)
-	for attempt := 1; ; attempt++ {
-		n.setPort(cmp.Or(o.Port, mustPort(t)))
-		err := n.launch()
-		if err == nil {
-			return n
-		}
-		if o.Port != 0 || attempt == 5 || !portTaken(n.Log) {
-			t.Fatalf("rondo server: %v\n%s", err, logTail(n.Log))
-		}
-	}
+	n.Start()
+	return n
 }
 
 // binary is the one that Main built.
@@ -109,7 +105,7 @@ func (n *Node) launch() error {
 func (n *Node) begin() error {
 	admin := n.Admin
 	if n.enter != nil { // also on the loopback of its own host, where admin commands need no password
-		admin = fmt.Sprint("0.0.0.0:", n.port+adminDistance)
+		admin = fmt.Sprint("0.0.0.0:", n.port+proc.AdminDistance)
 	}
 	argv := append(slices.Concat(n.enter, n.Options.Wrapper), n.Options.Binary, "server", "--dir", n.Dir,
 		"--listen", n.Clients, "--forward", n.Forward, "--admin", admin)

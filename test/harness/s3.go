@@ -56,8 +56,9 @@ func StartS3(t testing.TB) *S3 {
 		"-master.peers", "none", "-master.volumeSizeLimitMB", "1024", "-volume.max", "128", "-volume.minFreeSpace", "0",
 		"-s3", "-s3.config", config, "-s3.port.iceberg", "0",
 		"-s3.localSocket", filepath.Join(s.place.dir, "s3.sock"), "-filer.localSocket", filepath.Join(s.place.dir, "filer.sock")}
-	ports := freePorts(t, 4) // SeaweedFS also uses each port + 10000
+	var ports [4]int // SeaweedFS also uses each port + 10000
 	for i, part := range []string{"s3", "master", "volume", "filer"} {
+		ports[i] = ReservePort(t)
 		s.argv = append(s.argv, "-"+part+".port", strconv.Itoa(ports[i]))
 		// No flag moves this socket.
 		t.Cleanup(func() { _ = os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", part, ports[i]+10000)) })

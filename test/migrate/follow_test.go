@@ -239,8 +239,7 @@ func TestImportFromAReplicaWithTLSAndAUser(t *testing.T) {
 	t.Parallel()
 	master := startSource(t, "--repl-ping-replica-period", "1")
 	cert, key, _ := testcert.SelfSigned(t)
-	tlsPort, err := proc.FreePort()
-	must(t, err)
+	tlsPort := harness.ReservePort(t)
 	host, port, _ := strings.Cut(master.addrs[0], ":")
 	s := newStory(t, startSource(t, "--replicaof", host, port, "--repl-diskless-sync", "no",
 		"--tls-port", fmt.Sprint(tlsPort), "--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no"))

@@ -122,10 +122,7 @@ func startPrometheus(t *testing.T, program string, secure *secureRing, plain *ha
 			t.Fatal(err)
 		}
 	}
-	port, err := proc.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	port := harness.ReservePort(t)
 	p, log := prometheus{fmt.Sprintf("127.0.0.1:%d", port)}, filepath.Join(dir, "log")
 	running, err := proc.Start(exec.Command(program, "--web.listen-address", p.addr,
 		"--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "data")), proc.Options{Log: log})

@@ -21,10 +21,7 @@ import (
 
 // startRedisSentinel starts a real Sentinel that watches a master.
 func startRedisSentinel(t *testing.T, master string) string {
-	port, err := proc.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
+	port := harness.ReservePort(t)
 	file := filepath.Join(t.TempDir(), "sentinel.conf")
 	text := fmt.Appendf(nil, "bind 127.0.0.1\nport %d\nsentinel monitor mymaster %s 1\n", port, strings.Replace(master, ":", " ", 1))
 	if err := os.WriteFile(file, text, 0o600); err != nil {

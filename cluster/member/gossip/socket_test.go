@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/rondokv/rondo/internal/proc"
 	"github.com/rondokv/rondo/test/testenv"
 )
 
@@ -32,7 +33,14 @@ func TestSockets(t *testing.T) {
 	}
 	a := run(t, nil, keyed(1))
 	b := run(t, nil, keyed(2, strings.Replace(a.Address(), "127.0.0.1", "localhost", 1)))
-	c := run(t, nil, keyed(3, a.Address(), b.Address()))
+	ports, err := proc.ReservePorts() // the third node restarts
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(ports.Release)
+	third := keyed(3, a.Address(), b.Address())
+	third.Bind = ports.Addr(proc.GossipDistance)
+	c := run(t, nil, third)
 	for _, x := range []*node{a, b, c} {
 		x.await("all", all(3))
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/proc"
 	"github.com/rondokv/rondo/node"
 )
 
@@ -45,6 +47,8 @@ type Cluster struct {
 	Replicas int    `json:"replicas"`
 	Dir      string `json:"dir"`
 	Nodes    []Node `json:"nodes"`
+
+	reserved []*proc.Ports
 }
 
 // Node is one process of a Cluster.
@@ -84,6 +88,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	defer c.ReleasePorts()
 	if err := c.addSentinels(ctx); err != nil {
 		return err
 	}
@@ -163,7 +168,7 @@ func NewCluster(ctx context.Context, o Options, dir string) (*Cluster, error) {
 	for port := o.Port; len(c.Nodes) < o.Nodes; port++ {
 		n := Node{Number: len(c.Nodes) + 1}
 		if o.Port == 0 {
-			if err := anyPorts(ctx, taken, &n.Clients, &n.Forward, &n.Peer, &n.Gossip, &n.Admin); err != nil {
+			if err := c.anyPorts(taken, &n.Clients, &n.Forward, &n.Peer, &n.Gossip, &n.Admin); err != nil {
 				return nil, err
 			}
 		} else {
@@ -187,33 +192,35 @@ func NewCluster(ctx context.Context, o Options, dir string) (*Cluster, error) {
 		// may still be running.
 		last := &c.Nodes[len(c.Nodes)-1]
 		c.Name, last.Gossip = conf.Default().ClusterName, ""
-		return c, anyPorts(ctx, taken, &last.Gossip)
+		return c, c.anyPorts(taken, &last.Gossip)
 	}
 	return c, nil
 }
 
-// anyPorts chooses free ports. Another process may take them before the node does; the node then reports it.
-func anyPorts(ctx context.Context, taken map[string]bool, addrs ...*string) error {
-	var open []net.Listener
-	defer func() {
-		for _, ln := range open {
-			_ = ln.Close() // it was open for a moment only
+// anyPorts sets addresses to the ports of a block that has none of the taken addresses. The block stays reserved until ReleasePorts.
+func (c *Cluster) anyPorts(taken map[string]bool, addrs ...*string) error {
+	for {
+		ports, err := proc.ReservePorts()
+		if err != nil {
+			return err
 		}
-	}()
-	for _, out := range addrs {
-		for *out == "" {
-			var lc net.ListenConfig
-			ln, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
-			if err != nil {
-				return err
-			}
-			open = append(open, ln)
-			if addr := ln.Addr().String(); !taken[addr] {
-				*out, taken[addr] = addr, true
-			}
+		c.reserved = append(c.reserved, ports)
+		free := ports.Addrs()
+		if slices.ContainsFunc(free, func(addr string) bool { return taken[addr] }) {
+			continue
 		}
+		for i, out := range addrs {
+			*out = free[i]
+		}
+		return nil
 	}
-	return nil
+}
+
+// ReleasePorts lets other clusters have the ports that this cluster has chosen. Call it after the nodes have ended.
+func (c *Cluster) ReleasePorts() {
+	for _, ports := range c.reserved {
+		ports.Release()
+	}
 }
 
 func (n *Node) name() string { return fmt.Sprintf("node%d", n.Number) }

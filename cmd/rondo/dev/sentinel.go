@@ -31,7 +31,7 @@ func (c *Cluster) addSentinels(ctx context.Context) error {
 			taken[n.Sentinel], taken[n.SentinelData], taken[replica] = true, true, true
 			continue
 		}
-		if err := anyPorts(ctx, taken, &n.Sentinel, &n.SentinelData, &n.SentinelReplica); err != nil {
+		if err := c.anyPorts(taken, &n.Sentinel, &n.SentinelData, &n.SentinelReplica); err != nil {
 			return err
 		}
 	}
