@@ -53,10 +53,10 @@ clean: ## remove bin, except the log of make search
 
 ##@ Checks
 
-test: ## the quick suite; it needs only Go (3 minutes)
+test: ## the quick suite; it needs only Go (1 minute)
 	@.ci/test
 
-ci: ## test, linters and some system tests (12 minutes, root)
+ci: ## all unit tests, linters and some system tests (12 minutes, root)
 	@.ci/run
 
 release-check: ## the check before a release; it resumes (STAGES; 2 hours, root)
@@ -67,7 +67,7 @@ search: ## fresh seeds, fuzzing, mutants, long runs (TIME=30m, root)
 
 ##@ Single checks and benchmarks
 
-lint: ## gofmt, go vet, golangci-lint and the house rules
+lint: ## gofmt, golangci-lint with go vet, and the house rules
 	@.ci/lint
 
 system: $(call target,.ci/make/system.mk,$(name)) ## run a system test: NAME=upgrade or NAME=TestGate (ARGS); NAME=list shows the suites

@@ -31,6 +31,23 @@ export PATH=$PATH:/usr/sbin${HELM:+:${HELM%/*}}${KUBELET:+:${KUBELET%/*}}${COMPO
 # tested_binary [<tag>] prints the path of the build that the system tests run.
 tested_binary() { echo "$PWD/bin/tested/assertions-$ASSERTIONS${1:+-$1}${RACE:+-race}/rondo"; }
 
+# gotestsum is installed once, so that later runs do not ask the network for it.
+gotestsum=$PWD/bin/gotestsum@v1.13.0
+install_gotestsum() {
+	if [ ! -x "$gotestsum/gotestsum" ]; then GOBIN=$gotestsum go install "gotest.tools/${gotestsum##*/}"; fi
+}
+
+# make test runs the unit tests of these packages, and .ci/unit runs those of all other packages. The slowest come first.
+quick_packages=(./server/test/command ./engine ./test/sim ./cluster ./cluster/dynamo ./server/command)
+
+# unit_tests <package...> runs the short forms of the packages' tests, or the full forms with FULL=1.
+unit_tests() {
+	local short=true
+	if [ "${FULL:-}" = 1 ]; then short=false; fi
+	# Many tests wait, so one more package runs than there are processors.
+	.ci/gotest -short=$short -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -parallel 4 "$@"
+}
+
 # rows <file> prints a table without its comments and empty lines.
 rows() { grep -v -e '^#' -e '^$' "$1"; }
 

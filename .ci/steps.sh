@@ -8,11 +8,6 @@ trap 'exit 130' INT # otherwise Ctrl-C would only fail the current step
 export TEST_COUNTS=${TEST_COUNTS:-$scratch/counts}
 touch "$TEST_COUNTS"
 
-# make test leaves these tests to .ci/run, because even their short forms take many seconds.
-slow_tests='TestRemovalOfMostElements|TestPopOfMostElements|TestGeoSearchReadsTheNearestMembers|TestCopyOfABulkyBitmap'
-slow_tests+='|TestRacesOnSeveralKeys|TestDeferredWritesChangeNoAnswer|TestConcurrentWritersPublishInOrder|TestExportMergesReplicas'
-slow_tests+='|TestStateIsCountedAtItsSize|TestReplayOnASmallerMachine|TestLargeMemtableFlushesUnbufferedRows'
-
 heading() { printf '\n== %s (at %s)\n' "$1" "$(minutes $SECONDS)"; }
 failures() { awk '{ n += $2 } END { print n + 0 }' "$TEST_COUNTS"; }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/rondokv/rondo/test/whole"
 )
 
-// skipIfShort keeps a story out of make test, whose time is limited.
+// skipIfShort skips a long story with -short.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
