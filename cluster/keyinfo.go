@@ -146,7 +146,7 @@ func (r *KeyReport) slim() {
 type KeySibling struct {
 	Dot   object.Dot
 	Stamp object.Stamp
-	Bytes int // of the value; -1 if the node is of a version that does not report it
+	Bytes int // of the value
 }
 
 // Siblings returns the stored siblings of the key, the newest first.
@@ -156,11 +156,8 @@ func (r *KeyReport) Siblings() []KeySibling {
 	}
 	var all []KeySibling
 	for _, v := range r.Key.Row.Siblings.Values {
-		s := KeySibling{Dot: v.Dot, Stamp: v.Stamp, Bytes: -1}
-		if size, n := binary.Uvarint(v.Bytes); n > 0 {
-			s.Bytes = int(size)
-		}
-		all = append(all, s)
+		size, _ := binary.Uvarint(v.Bytes)
+		all = append(all, KeySibling{Dot: v.Dot, Stamp: v.Stamp, Bytes: int(size)})
 	}
 	slices.SortStableFunc(all, func(a, b KeySibling) int { return b.Stamp.Compare(a.Stamp) })
 	return all

@@ -84,27 +84,19 @@ func FuzzKeyReport(f *testing.F) {
 	})
 }
 
-// A report carries the sizes of siblings, never their values. A report of a version that sends no sizes is still read.
+// A report carries the sizes of siblings, never their values.
 func TestKeyReportOfSiblings(t *testing.T) {
 	older, newer := object.Stamp{HLC: 1, Node: 1, Inc: 1}, object.Stamp{HLC: 2, Node: 2, Inc: 1}
 	a, b := object.Dot{Actor: older, Seq: 1}, object.Dot{Actor: newer, Seq: 1}
-	report := func(first, second []byte) *KeyReport {
-		r := &KeyReport{Found: true}
-		r.Key.Row.Siblings = &object.SiblingSet{Context: []object.Dot{a, b}, Updated: newer, Values: []object.Sibling{
-			{Dot: a, Stamp: older, Bytes: first}, {Dot: b, Stamp: newer, Bytes: second},
-		}}
-		return r
-	}
-	current := report(bytes.Repeat([]byte("secret"), 50), nil)
-	current.slim()
-	for in, want := range map[*KeyReport][]KeySibling{
-		current:          {{b, newer, 0}, {a, older, 300}},
-		report(nil, nil): {{b, newer, -1}, {a, older, -1}},
-	} {
-		var out KeyReport
-		body := in.append(nil)
-		if err := out.parse(body); err != nil || !reflect.DeepEqual(out.Siblings(), want) || bytes.Contains(body, []byte("secret")) {
-			t.Errorf("got %v, %v from %q; want %v", out.Siblings(), err, body, want)
-		}
+	in := &KeyReport{Found: true}
+	in.Key.Row.Siblings = &object.SiblingSet{Context: []object.Dot{a, b}, Updated: newer, Values: []object.Sibling{
+		{Dot: a, Stamp: older, Bytes: bytes.Repeat([]byte("secret"), 50)}, {Dot: b, Stamp: newer},
+	}}
+	in.slim()
+	want := []KeySibling{{b, newer, 0}, {a, older, 300}}
+	var out KeyReport
+	body := in.append(nil)
+	if err := out.parse(body); err != nil || !reflect.DeepEqual(out.Siblings(), want) || bytes.Contains(body, []byte("secret")) {
+		t.Errorf("got %v, %v from %q; want %v", out.Siblings(), err, body, want)
 	}
 }

@@ -90,15 +90,12 @@ func (u *Usage) append(dst []byte) []byte {
 	return dst
 }
 
-// parse reads the answer of this build or another one. It skips figures that it does not know, and sets missing ones to 0.
+// parse reads the answer to ask.Usage. It skips the figures that a later release appends.
 func (u *Usage) parse(body []byte) error {
-	if len(body)%8 != 0 || len(body) == 0 {
+	if len(body)%8 != 0 || len(body) < 8*len(u.fields()) {
 		return ask.ErrMalformed
 	}
 	for _, f := range u.fields() {
-		if len(body) == 0 {
-			break
-		}
 		*f, body = binary.BigEndian.Uint64(body), body[8:]
 	}
 	return nil

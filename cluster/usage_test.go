@@ -18,16 +18,12 @@ func TestUsageSurvivesItsBytes(t *testing.T) {
 	if err := got.parse(body); err != nil || got != u {
 		t.Fatalf("%+v, %v, want %+v", got, err, u)
 	}
-	// A later build sends more figures, an earlier one fewer.
+	// A later build sends more figures.
 	got = Usage{}
 	if err := got.parse(append(body, 1, 2, 3, 4, 5, 6, 7, 8)); err != nil || got != u {
 		t.Errorf("with a figure more: %+v, %v", got, err)
 	}
-	got = Usage{}
-	if err := got.parse(body[:8*8]); err != nil || got.Cores != u.Cores || got.WindowMillis != 0 {
-		t.Errorf("with figures less: %+v, %v", got, err)
-	}
-	for _, bad := range [][]byte{nil, body[:3], body[:9]} {
+	for _, bad := range [][]byte{nil, body[:3], body[:9], body[:8*8]} {
 		if err := got.parse(bad); !errors.Is(err, ask.ErrMalformed) {
 			t.Errorf("%d bytes: %v", len(bad), err)
 		}

@@ -295,7 +295,7 @@ func parseKeyspaces(text string) ([]KeyspaceRule, error) {
 		if (r.Read == LevelLinear || r.Write == LevelLinear) && (in.Sloppy || r.Cache != "") {
 			return nil, expectedError(fmt.Sprintf("neither sloppy nor cache together with LINEAR for the prefix %q", in.Prefix))
 		}
-		if strings.ContainsAny(r.Cache, "dw") { // a node of 0.8 knows no days or weeks here
+		if strings.ContainsAny(r.Cache, "dw") { // the stored rules and their fingerprints have this form
 			r.Cache = formatDuration(r.Lifetime())
 		}
 		if in.Sloppy {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A node of 0.8 reads the rules of keyspaces too, with time.ParseDuration.
+// Another form would make the unchanged rule of a file look like an edit.
 func TestLifetimeOfACacheIsKeptAsAGoDuration(t *testing.T) {
 	for text, want := range map[string]string{"90m": "90m", "1.5s": "1.5s", "2w": "336h", "1d12h": "36h"} {
 		rules, err := parseKeyspaces(`[{prefix: "c:", cache: ` + text + `}]`)

@@ -208,9 +208,7 @@ func addWriters(f *resp.Fields, t *topology.Topology, r *cluster.KeyReport) {
 		addWriter(&e, t, "writer", s.Stamp.Node)
 		e.Text("dot", s.Dot.Actor.String()+":"+strconv.FormatUint(s.Dot.Seq, 10))
 		addStamp(&e, "stamp", s.Stamp)
-		if s.Bytes >= 0 {
-			e.Int("bytes", int64(s.Bytes))
-		}
+		e.Int("bytes", int64(s.Bytes))
 		siblings = append(siblings, resp.Map(e...))
 	}
 	for _, dot := range row.Siblings.Context {

@@ -108,7 +108,7 @@ func TestUsesAreSentOnlyWhenNeeded(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3)
 		sent := make(chan struct{}, 100)
 		w.Refuse.Store(new(func(_ object.NodeID, m peerwire.Message) bool {
-			if q, ok := m.(*peerwire.Ask); ok && ask.Question(q.What) == ask.Uses>>8 && q.Body[0] == byte(ask.Uses&0xff) {
+			if q, ok := m.(*peerwire.Ask); ok && ask.Question(q.What) == ask.Uses {
 				sent <- struct{}{}
 			}
 			return false

@@ -32,7 +32,7 @@ type SlowCommand struct {
 	TimeMs     int64  `json:"time_ms"`
 	DurationUs int64  `json:"duration_us"`
 	DB         int    `json:"db"`
-	User       Text   `json:"user"` // empty from a node of 0.8
+	User       Text   `json:"user"`
 	Args       []Text `json:"args"`
 	Client     string `json:"client"` // address
 	ClientName Text   `json:"client_name"`

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Files is the state of the files that a node needs. A node of release 0.8 reports none of it.
+// Files is the state of the files that a node needs.
 type Files struct {
 	// StartFault says why the node could not start again with its present files, or could not return to its cluster. Empty: it could.
 	StartFault string `json:"start_fault,omitempty"`

@@ -16,7 +16,7 @@ func TestJudgeFiles(t *testing.T) {
 		"has expired in tls.cert, on 2030-01-02T03:04:05Z":         {Files{Certificates: []Certificate{{"tls.cert", until, true}}}, Degraded},
 		"n2 (h:2) uses a certificate that expires soon. The first": {Files{Certificates: []Certificate{{"peer-tls", until, false}}}, Healthy},
 	} {
-		cluster := ringOf(3) // the other members report nothing, as release 0.8 does
+		cluster := ringOf(3) // the other members report nothing
 		cluster.Members[1].Files = c.files
 		for _, p := range []*Ring{cluster, {State: StateStandalone, Local: &cluster.Members[1]}} {
 			if h := Judge(p); h.Verdict != c.verdict || !strings.Contains(strings.Join(h.Reasons, " "), reason) || !strings.HasSuffix(h.Next, runWait) {

@@ -22,7 +22,7 @@ type NodeStats struct {
 	Commands int64   `json:"commands"` // of this node's clients
 	Errors   int64   `json:"errors"`   // error replies
 	Latency  Latency `json:"latency"`
-	// Users are sorted by name. A node of 0.8 has none. See UserRatesBetween.
+	// Users are sorted by name. See UserRatesBetween.
 	Users []UserStats `json:"users,omitempty"`
 
 	MemoryBytes      int64   `json:"memory_bytes"`       // resident

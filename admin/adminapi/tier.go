@@ -45,7 +45,7 @@ type TierState string
 
 // The states of a node's tier.
 const (
-	TierUnknown     TierState = "unknown"     // the node did not answer, or runs a release without tiers
+	TierUnknown     TierState = "unknown"     // the node did not answer
 	TierOff         TierState = "off"         // the node has no tier.location
 	TierOn          TierState = "tiering"     // cold tables move to the tier
 	TierRecalling   TierState = "recalling"   // all tables move to the local disk

@@ -47,7 +47,7 @@ type Report struct {
 	Replicas []ReplicaCount           `json:"replicas"`
 	Eras     []Period                 `json:"eras"`    // the readings in each era of the clock
 	Flushes  []Flush                  `json:"flushes"` // in its segments
-	// Flushers has the flushes of the node's own clients. Release 0.8 ignores and drops it.
+	// Flushers has the flushes of the node's own clients.
 	Flushers []Flusher `json:"flushers,omitempty"`
 
 	Placements  []Placement `json:"placements,omitempty"`

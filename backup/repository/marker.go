@@ -128,8 +128,7 @@ func (r *Repository) removeInOrder(ctx context.Context, keys []string) error {
 	return nil
 }
 
-// pruneSeries returns the marker of a new prune. Its key changes only in a bucket that refuses to replace it, because a waiting backup
-// of release 0.8 would take a new key for a later prune. That release cannot back up to such a bucket.
+// pruneSeries returns the marker of a new prune. Its key changes only in a bucket that refuses to replace it.
 func (r *Repository) pruneSeries(id string) *series {
 	return &series{repo: r, limit: math.MaxInt, name: func(number uint64) string { return prunesDir + "/" + id + keyNumber(number) }}
 }

@@ -28,37 +28,30 @@ func (l *checkpointLog) RequireOf(_ []object.NodeID, c rollback.Checkpoint, mark
 	return l.Require(c, mark)
 }
 
-// A round purges beside a member of a version without checkpoints, but must not require a checkpoint: that member would be refused after its upgrade.
-func TestCheckpointIsRequiredOnlyIfAllHaveIt(t *testing.T) {
-	for name, older := range map[string]int{"no older version": -1, "the primary": 0, "an owner": 1, "a member that is no owner": 3} {
-		s, err := newStage(4, 3, nil, local.Limits{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		logs := make([]checkpointLog, len(s.nodes))
-		for i, a := range s.nodes {
-			if i != older {
-				a.p.en.Opts.Checkpoints = &logs[i]
-			}
-		}
-		if err := s.round(s.nodes[0], nil); err != nil || s.nodes[0].p.Stats().RoundsForgot != 1 {
-			t.Fatalf("%s: the round has not purged: %v", name, err)
-		}
-		want := rollback.Checkpoint{}
-		if older < 0 {
-			if want = logs[3].reached; want == (rollback.Checkpoint{}) {
-				t.Errorf("%s: the member that is no owner has no checkpoint", name)
-			}
-		}
-		for i := range 3 {
-			if logs[i].required != want {
-				t.Errorf("%s: owner %d requires %v, want %v", name, i, logs[i].required, want)
-			}
+func TestRoundRequiresTheCheckpointThatAllHaveReached(t *testing.T) {
+	s, err := newStage(4, 3, nil, local.Limits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	logs := make([]checkpointLog, len(s.nodes))
+	for i, a := range s.nodes {
+		a.p.en.Opts.Checkpoints = &logs[i]
+	}
+	if err := s.round(s.nodes[0], nil); err != nil || s.nodes[0].p.Stats().RoundsForgot != 1 {
+		t.Fatalf("the round has not purged: %v", err)
+	}
+	want := logs[3].reached
+	if want == (rollback.Checkpoint{}) {
+		t.Error("the member that is no owner has no checkpoint")
+	}
+	for i := range 3 {
+		if logs[i].required != want {
+			t.Errorf("owner %d requires %v, want %v", i, logs[i].required, want)
 		}
 	}
 }
 
-// A member that was restarted with an unreadable partition, or with an older version, answers with an error. It may still hold hints, so the round
+// A member that was restarted with an unreadable partition answers with an error. It may still hold hints, so the round
 // must not purge, however far it has come.
 func TestErrorLateInRoundPurgesNothing(t *testing.T) {
 	for _, stage := range []string{"settle-again", "deliver-again", "agree"} {

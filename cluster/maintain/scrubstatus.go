@@ -70,23 +70,19 @@ func (s *Scrubber) answer(_ object.NodeID, body []byte) ([]byte, error) {
 	return out, nil
 }
 
-// parse reads the answer of this build or another one.
+// parse reads the answer to ask.Scrub. It skips the figures that a later release appends.
 func (s *Scrub) parse(body []byte) error {
-	if len(body)%8 != 0 || len(body) < 16 {
+	if len(body)%8 != 0 || len(body) < 16+8*len(s.fields()) {
 		return ask.ErrMalformed
 	}
 	s.Node, s.Running, body = object.NodeID(binary.BigEndian.Uint64(body)), binary.BigEndian.Uint64(body[8:]) != 0, body[16:]
 	for _, f := range s.fields() {
-		if len(body) == 0 {
-			break
-		}
 		*f, body = binary.BigEndian.Uint64(body), body[8:]
 	}
 	return nil
 }
 
-// StatusOfAll asks all nodes that can be reached how far their scrubs are, and with begin for a scrub now. silent is how many did not answer: they
-// cannot be reached, or are of a version that does not scrub.
+// StatusOfAll asks all nodes that can be reached how far their scrubs are, and with begin for a scrub now. silent is how many did not answer.
 func (s *Scrubber) StatusOfAll(begin bool) (all []Scrub, silent int) {
 	body := []byte{0}
 	if begin {

@@ -17,8 +17,7 @@ import (
 //	flags = 1 off, plus 2 nopass
 //	name, levels = uvarint length | bytes; the count is a uvarint
 //
-// levels is the value of the modifier level=. Package rights describes the rights. A rate is a rider of the rights, such as rate=2000, because
-// release 0.8 keeps a rider, but locks out a user with any further field.
+// levels is the value of the modifier level=. Package rights describes the rights. A rate is a rider of the rights, such as rate=2000.
 const (
 	userVersion = 1
 

@@ -38,7 +38,7 @@ func isLocal(l quorum.Choice) bool {
 }
 
 // For returns the levels that a node gets for an operation. If the operation is not at LINEAR, QUORUM takes the place of LINEAR in the other
-// half of the pair: the operation may run on a node that does not know LINEAR.
+// half of the pair.
 func (l Levels) For(write bool) Levels {
 	switch {
 	case write && l.Read.Level == quorum.Linear && !l.Linear(write):

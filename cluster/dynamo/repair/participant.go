@@ -72,9 +72,6 @@ func (pt *participant) receive(now timing.Time, from object.NodeID, m *wire.Ask)
 		return
 	}
 	body := []byte{verdict}
-	if verdict == roundDone && q.stage == stageAgree && pt.Opts.Checkpoints != nil {
-		body = append(body, 1)
-	}
 	if q.stage <= stageSpread && pt.Place.Self >= 0 && !pt.Record.Audited {
 		body = append(body, roundUnaudited)
 	}
@@ -159,8 +156,8 @@ func passCheckpoint(o *local.Options, q *question, pl *local.Placement) bool {
 		return true
 	case q.stage == stageAgree:
 		return o.Checkpoints.Reach(c)
-	case q.checkpointed && q.limited:
+	case q.limited:
 		return o.Checkpoints.RequireOf(pl.Participants(), c, q.mark)
 	}
-	return !q.checkpointed || o.Checkpoints.Require(c, q.mark)
+	return o.Checkpoints.Require(c, q.mark)
 }

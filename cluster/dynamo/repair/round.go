@@ -33,12 +33,11 @@ import (
 //
 // Where some member cannot be reached, only gather and spread are done, with the others: then replicas are repaired, and nothing is purged.
 
-// AskRound is a question of a round, as wire.Ask.What: stage u8 | round u64 | mark u64 | floor u64 | checkpointed u8 ? -> verdict u8 | checkpointed u8 ?. There is no answer until it is
-// done, so the question is repeated. Verdict 1 says that it is done, 2 that the node takes no part.
+// AskRound is a question of a round, as wire.Ask.What: stage u8 | round u64 | mark u64 | floor u64 | limited u8 -> verdict u8 | unaudited u8 ?.
+// There is no answer until it is done, so the question is repeated. Verdict 1 says that it is done, 2 that the node takes no part.
 //
-// In the answer to agree, checkpointed says that the node has synced the round's checkpoint (package rollback). In the question to purge it says
-// that all members have, or with the value 2 that the participants have.
-// In the question to spread, the byte is 3, and floor is the round's seal.
+// A node is done with agree once it has synced the round's checkpoint (package rollback), so purge may require that checkpoint.
+// In the question to spread, floor is the round's seal.
 const AskRound = 10
 
 const (
@@ -47,7 +46,7 @@ const (
 	// roundUnaudited follows the verdict of an unaudited owner in the stages up to spread.
 	roundUnaudited = 3
 
-	roundBody = 1 + 3*8
+	roundBody = 1 + 3*8 + 1
 )
 
 // Stage is how far a round is.
@@ -105,7 +104,6 @@ type round struct {
 	id       uint64
 	stage    Stage
 	purges   bool            // all members take part
-	synced   int             // how many other members have confirmed the round's checkpoint
 	mark     object.HLC      // the end of the last window before it began
 	floor    object.HLC      // when the stage before had ended
 	question uint64          // the number of the stage's question
@@ -126,24 +124,17 @@ type question struct {
 	stage       Stage
 	round       uint64
 	mark, floor object.HLC // in spread, floor is the round's seal
-
-	checkpointed bool
-	limited      bool // see roundParty
+	limited     bool       // see roundParty
 }
 
 func (q *question) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(append(dst, byte(q.stage)), q.round)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.mark))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.floor))
-	switch {
-	case q.stage == stageSpread:
-		dst = append(dst, 3)
-	case q.checkpointed && q.limited:
-		dst = append(dst, 2)
-	case q.checkpointed:
-		dst = append(dst, 1)
+	if q.limited {
+		return append(dst, 1)
 	}
-	return dst
+	return append(dst, 0)
 }
 
 func parseQuestion(b []byte) (q question, ok bool) {
@@ -152,11 +143,7 @@ func parseQuestion(b []byte) (q question, ok bool) {
 	}
 	q.stage, q.round = Stage(b[0]), binary.BigEndian.Uint64(b[1:])
 	q.mark, q.floor = object.HLC(binary.BigEndian.Uint64(b[9:])), object.HLC(binary.BigEndian.Uint64(b[17:]))
-	if q.stage == stageSpread {
-		return q, len(b) > roundBody && b[roundBody] == 3 // else floor is no seal
-	}
-	q.limited = len(b) > roundBody && b[roundBody] == 2
-	q.checkpointed = q.limited || len(b) > roundBody && b[roundBody] == 1
+	q.limited = b[25] == 1
 	return q, q.stage >= stageSettle && q.stage < stageEnd && q.stage != stageGather
 }
 
@@ -277,8 +264,6 @@ func (cd *Conductor) Tick(now timing.Time) {
 		return
 	}
 	q := question{stage: r.stage, round: r.id, mark: r.mark, floor: r.floor, limited: r.limited}
-	// This node has passed agree, so it has synced the checkpoint if it keeps any.
-	q.checkpointed = r.stage == stagePurge && cd.Opts.Checkpoints != nil && r.synced == len(r.members)-1
 	if r.stage == stageSpread {
 		q.floor = r.seal
 	}
@@ -329,9 +314,6 @@ func (cd *Conductor) ReceiveAnswer(now timing.Time, from object.NodeID, m *wire.
 	case m.Status == wire.StatusError:
 		cd.Abort()
 	case m.Status == wire.StatusOK && len(m.Body) > 0:
-		if r.stage == stageAgree && m.Body[0] == roundDone && len(m.Body) > 1 && m.Body[1] == 1 {
-			r.synced++
-		}
 		r.unaudited = r.unaudited || r.stage <= stageSpread && len(m.Body) > 1 && m.Body[1] == roundUnaudited
 		cd.answered(now, from, m.Body[0])
 	}

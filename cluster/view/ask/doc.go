@@ -4,7 +4,7 @@
 // A new question is one constant in question.go and one Handler. The package that owns the subject encodes the bodies.
 //
 // A question is delivered at most once and is not repeated. The wait for its answer ends when the asked node goes down.
-// A node answers a question that it does not know with an error, or with an empty answer if the question is nested.
+// A node that has no handler for a question sends an empty answer.
 //
 // This package knows no sockets and no ring.
 package ask

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -163,21 +164,18 @@ func statusOf(err error) wire.Status {
 // It panics if the question has a handler already.
 func (e *Exchange) HandleInline(q Question, fn func(from object.NodeID, h wire.Header, body []byte)) {
 	if e.handlers[q] != nil {
-		panic(fmt.Sprintf("ask: question %#x has two handlers", uint16(q)))
+		panic(fmt.Sprintf("ask: question %d has two handlers", q))
 	}
 	e.handlers[q] = fn
 }
 
 // Receive handles a question of another node. It does not block.
 func (e *Exchange) Receive(from object.NodeID, m *wire.Ask) {
-	switch q, body := decode(m); {
-	case e.handlers[q] != nil:
-		e.handlers[q](from, m.Header, body)
-	case q.isNested():
-		e.Reply(from, m.Header, wire.StatusOK, nil)
-	default:
-		e.Reply(from, m.Header, wire.StatusError, fmt.Appendf(nil, "cluster: unknown question %d", q))
+	if handler := e.handlers[Question(m.What)]; handler != nil {
+		handler(from, m.Header, m.Body)
+		return
 	}
+	e.Reply(from, m.Header, wire.StatusOK, nil)
 }
 
 // Reply answers the question that had the header asked. It reports whether the answer was sent.
@@ -271,7 +269,7 @@ func (e *Exchange) Forget(id uint64) {
 // Send sends a question under an ID from Expect, without waiting. budget tells the other node how long the question is valid.
 // If Send returns false, the function of Expect is not called.
 func (e *Exchange) Send(to object.NodeID, id uint64, q Question, body []byte, budget time.Duration) bool {
-	m := q.encode(e.o.Header(), body)
+	m := &wire.Ask{Header: e.o.Header(), What: uint8(q), Body: bytes.Clone(body)} // the link sends it later
 	m.ID, m.Budget = id, uint32(budget.Milliseconds())
 	awaited := e.address(id, to) // first, so that either PeerDown finds the question or Down is true
 	if down := awaited && e.o.Down != nil && e.o.Down(to); !down && e.o.Send(to, m) {

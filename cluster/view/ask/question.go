@@ -3,17 +3,10 @@ package ask
 import (
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/repair"
-	"github.com/rondokv/rondo/cluster/wire"
 )
 
-// Question is the kind of a question. The values are on the wire, so they are permanent.
-type Question uint16
-
-// nestedWhat is the wire.Ask.What of nested questions. The first byte of their body is the low byte of the Question.
-const (
-	nestedWhat = 9
-	nested     = nestedWhat << 8
-)
+// Question is the kind of a question, as wire.Ask.What. The values are on the wire, so they are permanent.
+type Question uint8
 
 // All questions, with the bytes of question and answer. Integers are big-endian.
 const (
@@ -49,108 +42,86 @@ const (
 	Receipt Question = 15
 
 	// ScriptLoad: source -> nothing
-	ScriptLoad Question = nested | 1
+	ScriptLoad Question = 24
 	// ScriptSource: hash -> source; nothing if the node lacks the script
-	ScriptSource Question = nested | 2
+	ScriptSource Question = 25
 	// ScriptFlush: -> nothing
-	ScriptFlush Question = nested | 3
+	ScriptFlush Question = 26
 	// ScriptKill: -> one byte if a script was ended
-	ScriptKill Question = nested | 4
-	// The numbers nested | 5 and nested | 6 are reserved: they copied function libraries.
+	ScriptKill Question = 27
 
 	// Page: the body of Scan | epoch u64 | began hlc u64 | (first slot u16 | end u16)* -> status u8 | next u64 | uvarint dead rows |
 	// (cursor u64 | version u64 | type u8 | uvarint len | name)*. Package keyspace defines the status. The ranges are
 	// slots to leave out.
-	Page Question = nested | 16
+	Page Question = 16
 	// Census: db u8 | epoch u64 | began hlc u64 | position u64 | (first slot u16 | end u16)* -> status u8 | position u64 |
 	// (uvarint index of the range | uvarint keys | uvarint digest)*
-	Census Question = nested | 17
+	Census Question = 17
 	// Scanned: layout u64 -> layout u64 | (moved u8)*. A layout is a hash of a ring. The answer has the layout under which the node has lately
 	// served a cluster client's SCAN: 0 for several, and nothing for none. It may add for each partition whether the primary differs in the
 	// layout of the question.
-	Scanned Question = nested | 18
+	Scanned Question = 18
 	// SlotMaps: a client -> the slot maps that the node has handed out. Package server/routing/oldmap has the bytes.
-	SlotMaps Question = nested | 19
+	SlotMaps Question = 19
 	// Databases: -> (keys u64 | keys with an expiry u64)*, of the node's store, for each database
-	Databases Question = nested | 20
+	Databases Question = 20
 	// Measure: JSON with a cursor and prefixes -> JSON with the number and the size of the next keys. Package keyspace has the fields.
-	Measure Question = nested | 21
+	Measure Question = 21
 	// SyncLog: (node u64)* -> node u64 | uptime in ns u64 | (ns u64)*, once the node has synced its log. The last numbers say how long
 	// ago each named node's last message came.
-	SyncLog Question = nested | 32
+	SyncLog Question = 32
 	// Occupancy: -> epoch u64 | (databases u16)*, for each partition a bit for each database that may have keys
-	Occupancy Question = nested | 33
+	Occupancy Question = 33
 	// Backup: JSON that names a backup and may begin it or take a step of it -> JSON with its progress
-	Backup Question = nested | 64
+	Backup Question = 64
 	// Stats: -> JSON with the node's counters
-	Stats Question = nested | 65
+	Stats Question = 65
 	// Activity: JSON that limits the answer -> JSON with the node's slow commands, hot keys and clients
-	Activity Question = nested | 66
+	Activity Question = 66
 	// Restore: JSON with a step of a restore -> JSON with its progress
-	Restore Question = nested | 67
+	Restore Question = 67
 	// Sentinel: JSON with the asking node's report -> JSON with the asked node's report; nothing if it is no Sentinel
-	Sentinel Question = nested | 68
+	Sentinel Question = 68
 	// Tier: JSON that may begin or end a recall -> JSON with the state of the node's storage tier
-	Tier Question = nested | 69
+	Tier Question = 69
 	// Clients: JSON with a CLIENT LIST, KILL or UNBLOCK -> JSON with a page of its result on the Sentinel data port; nothing if there is none
-	Clients Question = nested | 70
+	Clients Question = 70
 	// Vitals: probe the tier u8 -> full u8 | sync in ns u64 | log write in ns u64 | lag in ns u64 | sickness.Tier u8
-	Vitals Question = nested | 80
+	Vitals Question = 80
 	// Behind: -> u8, 1 if the asked node knows of writes that the asking node has missed
-	Behind Question = nested | 81
+	Behind Question = 81
 	// DelayDeletes: -> nothing. The asking node is using up its disk reserve, so the asked node delays its clients' deletes for a moment.
-	DelayDeletes Question = nested | 82
+	DelayDeletes Question = 82
 	// ExpiryDelay: ns u32, how long clients must wait for each expiry that they set. It gets no answer.
-	ExpiryDelay Question = nested | 83
+	ExpiryDelay Question = 83
 	// Probe: -> nothing, at once.
-	Probe Question = nested | 84
+	Probe Question = 84
 	// Clock: the asking node's vote -> the asked node's vote. A vote is wall ms u64 | present ms u64 | era u8 | confirmed u8.
-	Clock Question = nested | 90
+	Clock Question = 90
 	// Audit: (partition u16)*, the partitions to audit now -> JSON with the node's id and its maintain.Audit
-	Audit Question = nested | 96
+	Audit Question = 96
 	// Readable: uvarint len | lo | hi -> the key up to which the node has read its rows of that span; an error if it cannot
-	Readable Question = nested | 97
+	Readable Question = 97
 	// Load: a question of package bulkload -> a page of stored rows
-	Load Question = nested | 112
+	Load Question = 112
 	// Snapshot: a step of a snapshot -> its result. Package cluster/snapshot has the bytes.
-	Snapshot Question = nested | 113
+	Snapshot Question = 113
 	// WaitKey: key hash u64, of a key that a client of the asking node waits for. It gets no answer.
 	// An empty body says that the node announces further keys only to their replicas.
-	WaitKey Question = nested | 120
+	WaitKey Question = 120
 	// WaitYield: queue -> nothing, once the queue's waiters have taken their elements
-	WaitYield Question = nested | 121
+	WaitYield Question = 121
 	// WaitRest: the ID u64 of a Wait whose waiter was woken and has found nothing. It gets no answer.
-	WaitRest Question = nested | 122
+	WaitRest Question = 122
 	// WaitServed: wake u8 | row key -> nothing, once the woken waiters of the key have their replies.
-	WaitServed Question = nested | 123
+	WaitServed Question = 123
 	// Uses: u64*, the uses of keys that package evict defines. It gets no answer.
-	Uses Question = nested | 124
+	Uses Question = 124
 	// Tracking: keys that the asking node's clients cache, or changes of such keys. It gets no answer.
 	// Package server/tracking has the bytes.
-	Tracking Question = nested | 125
+	Tracking Question = 125
 	// Outbox: records that the asked node owns -> whether it has delivered them. Package cluster/outbox has the bytes.
-	Outbox Question = nested | 126
+	Outbox Question = 126
 	// Catalog: a message of package catalog -> its answer, which is never empty
-	Catalog Question = nested | 128
+	Catalog Question = 128
 )
-
-func (q Question) isNested() bool { return q>>8 == nestedWhat }
-
-// encode returns the message that asks q.
-func (q Question) encode(h wire.Header, body []byte) *wire.Ask {
-	if q.isNested() {
-		return &wire.Ask{Header: h, What: nestedWhat, Body: append([]byte{byte(q)}, body...)}
-	}
-	return &wire.Ask{Header: h, What: uint8(q), Body: body}
-}
-
-// decode is the inverse of encode.
-func decode(m *wire.Ask) (Question, []byte) {
-	switch {
-	case m.What != nestedWhat:
-		return Question(m.What), m.Body
-	case len(m.Body) == 0:
-		return nested, nil
-	}
-	return nested | Question(m.Body[0]), m.Body[1:]
-}

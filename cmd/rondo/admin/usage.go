@@ -49,7 +49,7 @@ func (o *adminFlags) usage(ctx context.Context, exact bool) error {
 	}
 	err = o.print(append(body, '\n'), usageText(&u))
 	if err == nil && u.UnreadPartitions > 0 {
-		return fmt.Errorf("the figures lack the keys of %d partitions: their replicas are down, cannot read them, or run release 0.8", u.UnreadPartitions)
+		return fmt.Errorf("the figures lack the keys of %d partitions: their replicas are down, or cannot read them", u.UnreadPartitions)
 	}
 	return err
 }

@@ -476,7 +476,7 @@ func byRole(w *servertest.Cluster) (replicas, others []int) {
 
 func isTracking(m peerwire.Message) bool {
 	a, ok := m.(*peerwire.Ask)
-	return ok && len(a.Body) > 0 && ask.Question(a.What)<<8|ask.Question(a.Body[0]) == ask.Tracking
+	return ok && ask.Question(a.What) == ask.Tracking
 }
 
 func dropsK(keys []string) bool { return slices.Contains(keys, "k") || slices.Contains(keys, allKeys) }

@@ -103,7 +103,6 @@ func TestPathsThatRunAtLinear(t *testing.T) {
 	})
 }
 
-// An older node could not read the other half of the pair.
 func TestOperationsBelowLinearDoNotNameIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newStubServer(t, view(3, 3))
