@@ -32,7 +32,9 @@ func (n *Node) watchLateness(o *Options) {
 		}
 		return s
 	}
-	n.lateness, n.links, n.view.Overdue, n.operations.View.Overdue = d, watchedLinks{n.links, d}, d.Overdue, d.Overdue
+	n.lateness = d
+	n.links = watchedLinks{n.links, d}
+	n.view.Overdue = d.Overdue
 }
 
 // watchedLinks tells a health.Lateness which peers owe replies.

@@ -278,7 +278,6 @@ func (r *slotReplica) Step(m *wire.MultiStep, deadline timing.Time, seen []multi
 func (p *partition) stepSlotLocked(at instant, m *wire.MultiStep, i int, result *wire.SlotResult, batches []stored) (last uint64, _ []stored) {
 	p.present = at.present
 	defer p.returnLocked(p.borrowLocked(), nil)
-	p.node.receipts.trail.HearStep(uint16(p.number), m, i)
 	p.core.StepSlot(at.now, m, i, result)
 	last = p.core.Applied()
 	return last, p.readyLocked(at.now, batches)

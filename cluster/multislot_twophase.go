@@ -124,7 +124,7 @@ func (r *stepRunner) sendHome(req *request.Request, client request.Op) error {
 // homeClientOp has a HomeOp recovered as a transaction.
 type homeClientOp struct {
 	*request.HomeOp
-	request.NoRepeat
+	request.NoRenewal
 	client request.Recoverable // may be nil
 }
 

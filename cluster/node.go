@@ -272,15 +272,12 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
 		AuditChanged: n.repairer.Auditor().Changed,
 	}
-	opts.LinkWrite, opts.WeakWrite = n.receipts.trail.Link, n.sweeper.Levels.WeakWrite
+	opts.WeakWrite = n.sweeper.Levels.WeakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
 	opts.Bundles = o.Bundles
 	opts.CutOff, opts.Overdue = o.CutOff, n.view.Overdue
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
 	opts.Skim, opts.Outbox = hints, o.Outbox
-	if n.lateness != nil {
-		opts.Forwards = n.lateness
-	}
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
 	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth

@@ -513,9 +513,7 @@ func (d *fastDriver) Store(r *dynamo.Ready) error {
 
 // Send implements dynamo.FastDriver.
 func (d *fastDriver) Send(e local.Envelope) bool {
-	n := d.part.node
-	n.receipts.trail.Sent(e.To, e.Message)
-	return n.links.Send(e.To, e.Message)
+	return d.part.node.links.Send(e.To, e.Message)
 }
 
 // Done implements dynamo.FastDriver.

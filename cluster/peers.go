@@ -36,7 +36,6 @@ func (p *partition) receive(from object.NodeID, m wire.Message, at *instant, bat
 	}
 	defer p.mu.Unlock()
 	p.present = at.present
-	n.receipts.trail.Hear(from, m)
 	p.enterLocked()
 	batches, taken := p.offerLocked(batches, func(f *dynamo.FastPath) bool { return f.Receive(p.core, at.now, from, m) })
 	if taken {
@@ -102,7 +101,6 @@ func refuseUnable(v *view.View, links Links, from object.NodeID, m wire.Message)
 // sendLocked sends a message of the core. If a question for the permission to write cannot be sent, the core is told not to wait
 // for the answer.
 func (p *partition) sendLocked(e local.Envelope) {
-	p.node.receipts.trail.Sent(e.To, e.Message)
 	sent := p.node.links.Send(e.To, e.Message)
 	if m, ok := e.Message.(*wire.Forward); ok && !sent {
 		p.core.Unsent(m)
@@ -131,7 +129,6 @@ func (n *Node) PeerDown(id object.NodeID) {
 
 // PeerUp reports that a node is reachable again, so its hints may be delivered.
 func (n *Node) PeerUp(id object.NodeID) {
-	n.receipts.trail.PeerUp(id, n.clock.Read())
 	n.pubsub.Up(id)
 	n.resumeDeliveries()
 }

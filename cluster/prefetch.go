@@ -130,7 +130,6 @@ func (f *prefetcher) messages(ms []wire.Message) {
 		switch m.(type) {
 		case *wire.Write, *wire.Forward:
 			prefetch.At(p.inventory, prefetch.Line) // the partition is about to store a batch
-			p.node.receipts.trail.Prefetch(m.Head().Partition)
 		}
 	}
 }
@@ -138,7 +137,6 @@ func (f *prefetcher) messages(ms []wire.Message) {
 // prefetchAcks is for a partition whose batch has become durable.
 func (p *partition) prefetchAcks() {
 	p.core.PrefetchFor((*wire.WriteReply)(nil))
-	p.node.receipts.trail.Prefetch(uint16(p.number))
 }
 
 // prefetchRegisters prefetches the memory that the steps of a transaction touch in some partitions. That memory is a tree of pointers, which
@@ -150,7 +148,6 @@ func prefetchRegisters(parts []*partition) {
 	for _, p := range parts {
 		p.core.PrefetchFields()
 		prefetch.At(p.inventory, prefetch.Line)
-		p.node.receipts.trail.Prefetch(uint16(p.number))
 	}
 	for level := range dynamo.RegisterLevels {
 		for _, p := range parts {

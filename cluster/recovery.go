@@ -77,19 +77,18 @@ func (p recoveryPeers) Ask(node object.NodeID, question []byte, timeout timing.T
 
 func (p recoveryPeers) Run(r request.Request) error { return runRequest(p.node, &r) }
 
-// receipts keeps this node's receipts and its trail, and carries the questions for receipts between nodes.
+// receipts keeps this node's receipts, and carries the questions for receipts between nodes.
 type receipts struct {
 	self  object.NodeID
 	clock *hlc.Clock
 	asks  *ask.Exchange
 	log   *receipt.Log
-	trail *receipt.Trail
 }
 
 func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeout timing.Time, sizes Sizes) receipts {
 	now := clock.Read()
 	return receipts{
-		self: self, clock: clock, asks: asks, trail: receipt.NewTrail(now),
+		self: self, clock: clock, asks: asks,
 		log: receipt.NewSizedLog(now, time.Duration(recovery.ReceiptLife*timeout), int(sizes.ReceiptBytes)),
 	}
 }
@@ -97,7 +96,7 @@ func newReceipts(self object.NodeID, clock *hlc.Clock, asks *ask.Exchange, timeo
 // ask carries out a recovery.Ask step.
 func (r *receipts) ask(id object.NodeID, question []byte, timeout time.Duration) ([]byte, error) {
 	if id == r.self {
-		return recovery.Answer(r.log, r.trail, question)
+		return recovery.Answer(r.log, question)
 	}
 	return r.asks.Ask(id, ask.Receipt, question, timeout)
 }
@@ -107,7 +106,7 @@ func (r *receipts) answer(from object.NodeID, h wire.Header, question []byte) {
 	var answer []byte
 	err := r.clock.Observe(h.HLC)
 	if err == nil {
-		answer, err = recovery.Answer(r.log, r.trail, question)
+		answer, err = recovery.Answer(r.log, question)
 	}
 	if err != nil {
 		r.asks.Reply(from, h, wire.StatusError, nil)

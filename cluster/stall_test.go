@@ -107,7 +107,7 @@ func TestDeadlineWhileTheDiskHangs(t *testing.T) {
 // clientRead makes a read recoverable.
 type clientRead struct {
 	*textOp
-	request.NoRepeat
+	request.NoRenewal
 }
 
 func (clientRead) Abandoned() bool        { return false }

@@ -297,10 +297,6 @@ func clusterSettings() []Setting {
 			Doc:   "Default consistency level of writes.",
 			codec: consistency(func(c *Config) *string { return &c.WriteLevel }),
 		}, {
-			Name: "plain-transactions", Group: groupCluster, Runtime: true, Ring: true,
-			Doc:   "Replicate most writes below `LINEAR` without Paxos, which is faster but has [anomalies](consistency.md#with-plain-transactions). It implies `multi-by-slot`.",
-			codec: boolean(func(c *Config) *bool { return &c.PlainTransactions }),
-		}, {
 			Name: "sync-transactions", Group: groupCluster, Runtime: true, Ring: true,
 			Doc:   "Sync a transaction that changes several keys or elements, whatever `durability` says. With `no`, a [power cut](transactions.md#power-cuts) can leave a part of a transaction.",
 			codec: boolean(func(c *Config) *bool { return &c.SyncTransactions }),

@@ -168,15 +168,17 @@ func boolean(field func(*Config) *bool) codec {
 		}
 		return "no"
 	}
-	return newCodec(KindBool, "yes or no", field, format, func(text string) (yes, ok bool) {
-		switch strings.ToLower(text) {
-		case "yes", "true", "on", "1":
-			return true, true
-		case "no", "false", "off", "0":
-			return false, true
-		}
-		return false, false
-	})
+	return newCodec(KindBool, "yes or no", field, format, parseBoolean)
+}
+
+func parseBoolean(text string) (yes, ok bool) {
+	switch strings.ToLower(text) {
+	case "yes", "true", "on", "1":
+		return true, true
+	case "no", "false", "off", "0":
+		return false, true
+	}
+	return false, false
 }
 
 func integer(lo, hi int, field func(*Config) *int) codec {

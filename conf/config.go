@@ -212,10 +212,9 @@ type Config struct {
 	WriteTimeout     time.Duration // a client that takes no byte of a waiting reply for so long is closed
 	CommandTimeout   time.Duration // a client whose unfinished command comes in at less than 1 KB/s for so long is closed
 
-	SyncTransactions  bool // a power cut cannot split a transaction
-	PlainTransactions bool // MULTI and scripts below LINEAR run without the register
-	MultiBySlot       bool // MULTI and commands such as MSET run slot by slot below LINEAR
-	PipelineOrder     PipelineOrder
+	SyncTransactions bool // a power cut cannot split a transaction
+	MultiBySlot      bool // MULTI and commands such as MSET run slot by slot below LINEAR
+	PipelineOrder    PipelineOrder
 
 	// The limits of a transaction over several slots.
 	TransactionKeys  int

@@ -32,7 +32,7 @@ type stray struct {
 // such as RONDO_VERSION; those are strays.
 func readEnv(env []string) (values map[string]given, strays []stray) {
 	values = map[string]given{}
-	names := map[string]string{} // variable -> setting
+	names := map[string]string{Setting{Name: Retired}.Env(): Retired} // variable -> setting
 	known := []string{strings.TrimPrefix(fileEnv, envPrefix)}
 	for _, s := range Settings() {
 		names[s.Env()] = s.Name

@@ -63,6 +63,10 @@ func (w *walker) entry(name string, value *yaml.Node, source string) {
 		w.mapping(value, name+".")
 		return
 	}
+	if name == Retired {
+		w.values[name] = given{value.Value, source}
+		return
+	}
 	s, known := byName(name)
 	if !known {
 		w.errs = append(w.errs, &Error{Setting: name, Source: source, Unknown: true, Meant: Suggest(name)})

@@ -24,6 +24,7 @@ type Loaded struct {
 	Config
 	Ignored []Ignored         // variables that are no setting
 	Skipped []error           // variables with a value that was probably meant for another program
+	Retired []*RetiredError   // the places that name a retired setting. Load refuses all except the Harmless
 	sources map[string]string // by name: "--listen", "RONDO_LISTEN", "rondo.yaml:3", SourceCache; absent: the default
 }
 
@@ -36,7 +37,10 @@ func (l Loaded) Source(name string) string {
 }
 
 // Bind adds --config and a flag for every setting.
-func Bind(flags *pflag.FlagSet) { BindSome(flags, func(Setting) bool { return true }) }
+func Bind(flags *pflag.FlagSet) {
+	BindSome(flags, func(Setting) bool { return true })
+	bindRetired(flags)
+}
 
 // BindSome adds --config and a flag for each setting that is wanted.
 func BindSome(flags *pflag.FlagSet, wanted func(Setting) bool) {
@@ -66,6 +70,11 @@ func BindSome(flags *pflag.FlagSet, wanted func(Setting) bool) {
 // RONDO_CONFIG names, if any; flags may be nil.
 func Load(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 	l, err := Read(flags, file, env)
+	for _, retired := range l.Retired {
+		if !retired.Harmless() {
+			err = errors.Join(err, retired)
+		}
+	}
 	if err != nil {
 		return l, err
 	}
@@ -104,6 +113,7 @@ func Read(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 	for _, name := range l.ApplyCacheDefaults(func(name string) bool { return IsGiven(l.Source(name)) }) {
 		l.sources[name] = SourceCache
 	}
+	l.Retired = findRetired(flags, fromEnv, fromFile, given{merged.GetString("local-settings"), l.Source("local-settings")})
 	errs = append(errs, l.strays(strays)...)
 	return l, errors.Join(errs...)
 }

@@ -22,6 +22,9 @@ func settingNames(field func(*Config) *string) codec {
 	return textCodec(KindList, expects, field, func(text string) (string, bool) {
 		var names []string
 		for _, name := range listWords(text) {
+			if IsRetired(name) { // see findRetired
+				continue
+			}
 			s, ok := Lookup(name)
 			if !ok || !s.mayBeLocal() {
 				return "", false

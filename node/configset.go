@@ -58,6 +58,8 @@ func (s *settings) divide(changes []server.ConfigItem) (ofNode, ofRing []assignm
 	for _, c := range changes {
 		row, ok := conf.Lookup(c.Name)
 		switch {
+		case conf.IsRetired(c.Name):
+			return nil, nil, &server.ConfigError{Name: c.Name, Reason: new(conf.RetiredError).Error()}
 		case !ok:
 			return nil, nil, &server.ConfigError{Name: c.Name, Unknown: true, Reason: "there is no such setting"}
 		case !row.Runtime && row.Redis != "" && row.RedisText(now) == c.Value:
@@ -132,6 +134,7 @@ func (s *settings) Unset(names []string) error {
 		switch row, ok := conf.Lookup(name); {
 		case strings.HasPrefix(name, acl.UserRecord):
 			ofUsers = append(ofUsers, name)
+		case conf.IsRetired(name):
 		case !ok || !row.Ring || !row.Runtime:
 			return &server.ConfigError{Name: name, Reason: "expected a live ring-wide setting, or user: and the name of a user"}
 		case row.Name == acl.PasswordRecord:
@@ -144,6 +147,9 @@ func (s *settings) Unset(names []string) error {
 		edits := catalog.Edits{}
 		for _, name := range ofUsers {
 			edits.Delete(seen, catalog.Users, name)
+		}
+		if slices.ContainsFunc(names, conf.IsRetired) {
+			edits.Delete(seen, catalog.Settings, conf.Retired)
 		}
 		for _, row := range rows {
 			if err := s.checkRingValue(row, row.Get(s.own())); err != nil {

@@ -41,6 +41,8 @@ type settings struct {
 	password string              // the requirepass that a client has set at this node. The ring keeps only its hash
 	items    []server.ConfigItem // kept because each INFO asks for them; nil: not made yet
 	watchers []func(*conf.Config)
+
+	warnedOfRetired bool // the log has the warning about a stored conf.Retired
 }
 
 type settingsOptions struct {
@@ -103,6 +105,8 @@ func (s *settings) applyLocked() {
 	for name, value := range s.seen.All(catalog.Settings) {
 		row, known := conf.Lookup(name)
 		switch {
+		case name == conf.Retired:
+			s.warnOfRetiredLocked(value)
 		case next.KeepsLocal(name):
 		case !known || !row.Ring || row.Set(&next, value) != nil:
 			s.log.Warn("a ring-wide setting is ignored, because this version cannot read it", "setting", name)
@@ -121,6 +125,17 @@ func (s *settings) applyLocked() {
 	for _, apply := range s.watchers {
 		apply(&next)
 	}
+}
+
+// warnOfRetiredLocked logs once that the catalog has the setting conf.Retired. The node starts anyway, because only a running cluster can
+// delete the record.
+func (s *settings) warnOfRetiredLocked(value string) {
+	if s.warnedOfRetired {
+		return
+	}
+	s.warnedOfRetired = true
+	s.log.Warn("the setting plain-transactions is gone, and its stored value is ignored. Remove it with CONFIG UNSET plain-transactions",
+		"value", value, "advice", conf.RetiredAdvice)
 }
 
 // watch calls apply with the values in force, now and after each change. Calls do not overlap. apply must not wait.
@@ -210,7 +225,6 @@ func serverSettings(c conf.Config) server.Settings {
 	total, ceiling := c.ClientMemoryLimits()
 	return server.Settings{
 		CloseOnTimeout:    c.CloseOnTimeout,
-		PlainTransactions: c.PlainTransactions,
 		MultiBySlot:       c.MultiBySlot,
 		PipelineOrder:     string(c.PipelineOrder),
 		Transactions:      span.Limits{Keys: c.TransactionKeys, Bytes: int(c.TransactionBytes), Time: timing.Time(c.TransactionTime)},

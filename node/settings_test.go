@@ -278,3 +278,42 @@ func TestContinuousBackupIsChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredRetiredSettingIsLoggedOnce(t *testing.T) {
+	records := catalog.New(catalog.Options{})
+	err := records.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+		edits := catalog.Edits{}
+		edits.Put(seen, catalog.Settings, "plain-transactions", "yes")
+		return edits, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	start := func() *settings {
+		log.Reset()
+		return newSettings(conf.Default(), settingsOptions{
+			log: slog.New(slog.NewTextHandler(&log, nil)), level: new(slog.LevelVar), records: records, ring: new(members), source: conf.Loaded{}.Source,
+		})
+	}
+	const gone = "the setting plain-transactions is gone"
+
+	s := start()
+	got, err := set(s, pairs("maxmemory", "500"))
+	if err != nil || got.MultiBySlot {
+		t.Errorf("multi-by-slot is %t; error %v", got.MultiBySlot, err)
+	}
+	if strings.Count(log.String(), "level=WARN") != 1 || !strings.Contains(log.String(), gone) {
+		t.Errorf("the log is:\n%s", &log)
+	}
+	if err := s.Set(pairs("Plain-Transactions", "no")); err == nil || !strings.Contains(err.Error(), gone+": remove it. For cheaper writes") {
+		t.Errorf("CONFIG SET: %v", err)
+	}
+	if err := s.Unset([]string{"plain-transactions"}); err != nil {
+		t.Fatal(err)
+	}
+	start()
+	if strings.Contains(log.String(), gone) {
+		t.Errorf("after CONFIG UNSET, the log is:\n%s", &log)
+	}
+}

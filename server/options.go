@@ -228,8 +228,6 @@ type Settings struct {
 	CommandTimeout time.Duration
 	// CloseOnTimeout closes a client's connection in place of a TIMEOUT reply.
 	CloseOnTimeout bool
-	// PlainTransactions runs MULTI, scripts and writes of several keys without the register, unless they are at LINEAR.
-	PlainTransactions bool
 	// MultiBySlot runs MULTI and commands such as MGET, MSET and XREAD slot by slot where that is possible, unless they are at LINEAR.
 	MultiBySlot bool
 	// PipelineOrder is "strict", "normal" or "off": see docs/transactions.md. Empty means "strict".

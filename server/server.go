@@ -184,7 +184,7 @@ func (s *Server) apply(n Settings) {
 		IdleTimeout: n.IdleTimeout, CommandTimeout: n.CommandTimeout, WriteTimeout: n.WriteTimeout,
 	})
 	s.executors.Configure(executor.Settings{
-		PlainTransactions: n.PlainTransactions, MultiBySlot: n.MultiBySlot, Limits: n.Transactions, Order: order.Mode(n.PipelineOrder),
+		MultiBySlot: n.MultiBySlot, Limits: n.Transactions, Order: order.Mode(n.PipelineOrder),
 	})
 	s.clientMemory.SetLimits(quota.Limits(n.ClientMemory))
 	s.pushes.SetLimits(push.Limits(n.PubSubLimits))

@@ -47,7 +47,7 @@ hints: tools-test ## deliver the writes that a replica has missed
 hostile: ## serve good clients beside clients that misbehave
 	$(call system,hostile)
 linear: tools-test ## check linearizability under faults (LINEAR=15m)
-	$(call for,LINEAR,15m) $(call system,chaos,TestLinear|TestQuorumIsNotLinear|TestFailoverGap)
+	$(call for,LINEAR,15m) $(call system,chaos,TestLinear|TestOneIsNotLinear|TestFailoverGap)
 migrate: tools-test tools-servers tools-kvrocks ## move to Rondo and back; installs Kvrocks (10 minutes a source)
 	$(call system,migrate)
 monitoring: tools-prometheus ## check the alerts and dashboards against real nodes

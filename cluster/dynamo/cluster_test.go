@@ -16,10 +16,10 @@ type scene struct {
 	t testing.TB
 }
 
-// newScene starts a stage with plain-transactions, so that writes take the quorum path.
+// newScene starts a stage whose writes take the quorum path.
 func newScene(t testing.TB, nodes, replicas int) scene {
 	t.Helper()
-	s, err := newStageOf(fmt.Sprintf("cluster nodes=%d replicas=%d plain-transactions", nodes, replicas))
+	s, err := newStageOf(fmt.Sprintf("cluster nodes=%d replicas=%d plain-writes", nodes, replicas))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -134,9 +134,6 @@ func (fw *forwarder) ReceiveForwardReply(now timing.Time, from object.NodeID, m 
 	if leadsNowhere(m.Status) {
 		fw.txns.EndDetour(from)
 	}
-	if (m.Status == wire.StatusExpired || m.Status == wire.StatusTimeout) && fw.hadShortLimit(op) {
-		fw.Opts.Forwards.Expired()
-	}
 	var err error
 	switch m.Status {
 	case wire.StatusOK:
@@ -221,13 +218,13 @@ func (fw *forwarder) forwardLost(now timing.Time, op *inflight.Op) {
 	}
 }
 
-// withdraw stops waiting for a node that may still run an operation. A read begins again. The driver repeats a transaction, or an overwrite
-// with the short limit. Any other write keeps waiting, because it has no recovery, or one that takes longer than most pauses.
+// withdraw stops waiting for a node that may still run an operation. A read begins again. The driver repeats a transaction or a blind write.
+// Any other write keeps waiting, because it has no recovery, or one that takes longer than most pauses.
 //
 // Only the first try is withdrawn. Otherwise a transaction that makes each primary late would never end.
 func (fw *forwarder) withdraw(now timing.Time, op *inflight.Op) {
 	r := op.Req
-	repeatable := op.Forward.Repeatable && !r.Repeats() || fw.hadShortLimit(op)
+	repeatable := op.Forward.Repeatable && !r.Repeats()
 	recovered := repeatable && r.Recovers && fw.Place.NeedsPermission(r) && txn.MajorityMeets(r.WriteLevel.Level)
 	switch {
 	case !r.Write && r.SpanStep() == nil:
@@ -260,9 +257,7 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit timin
 		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
 	case (r.InRegister() || isBlindAtMajority(r, en)) && en.Repeatable():
 		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/timing.Millisecond)
-	case o != nil && o.WantsReceipt() && getsShortLimit(r, en):
-		m.Origin, ms = own, min(ms/2, int64(shortLimit/timing.Millisecond))
-	case r.InRegister() || o != nil && o.WantsReceipt():
+	case r.InRegister() || o != nil && o.Pops():
 		m.Origin, ms = own, ms/2+int64(r.Slack/timing.Millisecond)
 	}
 	m.Limit = m.HLC.Add(ms).EndOfMilli()
@@ -275,22 +270,6 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit timin
 // isBlindAtMajority reports whether a plain write will run as a tentative write or as a transaction.
 func isBlindAtMajority(r *request.Call, en *local.Env) bool {
 	return en.Place.NeedsPermission(r) && r.Op.Reads().Blind
-}
-
-// shortLimit is the time to get a stamp for a small write, while forwards arrive promptly. Its recovery can then begin that early.
-const shortLimit = 60 * timing.Millisecond
-
-func getsShortLimit(r *request.Call, en *local.Env) bool {
-	if !r.Recovers || r.InRegister() || r.Slack != 0 || r.Bytes > maxFastBytes || en.Opts.Forwards == nil {
-		return false
-	}
-	dc := en.OwnDC()
-	return en.Opts.Forwards.Prompt() && !slices.ContainsFunc(en.Place.Replicas, func(n quorum.Node) bool { return n.DC != dc })
-}
-
-func (fw *forwarder) hadShortLimit(op *inflight.Op) bool {
-	f := &op.Forward
-	return fw.Opts.Forwards != nil && f.Origin.Node != 0 && !f.Repeatable && !op.Req.InRegister() && f.LimitAt-f.SentAt <= shortLimit
 }
 
 // relays sends a transaction or a flush around a cut link, and reports whether it has dealt with the request. first is the primary in this node's view.

@@ -37,6 +37,9 @@ func TestPathAtTheEntrance(t *testing.T) {
 		{"a route for one replica", request.Request{Route: chosen(one, 1), Write: true, Atomic: true, WriteLevel: one}, route.Quorum},
 		{"a route for five replicas", request.Request{Route: chosen(quorum.Choice{Level: quorum.Two}, 5), Write: true, Atomic: true, WriteLevel: quorum.Choice{Level: quorum.Two}}, route.Register},
 		{"a route of a standalone node", request.Request{Route: standalone, ReadLevel: linear}, route.Register},
+		{"a read that a standalone node has routed", request.Request{Route: standalone, ReadLevel: strict}, route.Quorum},
+		{"a write that a standalone node has routed", request.Request{Route: standalone, Write: true, WriteLevel: strict}, route.Register},
+		{"such a write at ONE", request.Request{Route: standalone, Write: true, WriteLevel: one}, route.Quorum},
 	} {
 		cluster := newTrial(t, 3, 3, local.Limits{})
 		r := request.CallOf(&c.r)

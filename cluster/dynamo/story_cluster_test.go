@@ -31,7 +31,7 @@ var errStoreFull = errors.New("the disk is full")
 // fallbacks, in order.
 type stage struct {
 	unasked bool // see linked
-	plain   bool // the setting plain-transactions
+	plain   bool // writes skip the register at every level, as those of expiry and eviction do
 	fast    *storyFast
 	now     timing.Time
 	nodes   []*actor
@@ -479,7 +479,7 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 		}
 	}
 	s.forward(timing.Millisecond)
-	p.r = &request.Request{Op: p.op.marked(), Write: p.op.write, Atomic: home || p.op.atomic(s.plain), ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
+	p.r = &request.Request{Op: p.op.marked(), Write: p.op.write, Atomic: home || s.isAtomic(p.op), ReadLevel: levels.read, WriteLevel: levels.write, Deadline: s.now + levels.within}
 	if p.step != nil {
 		p.r.Op = p.step
 	}

@@ -19,7 +19,8 @@ import (
 
 // The commands of a story, one a line. Nodes are a, b, c ... in the order of the preference list, fallbacks behind.
 //
-//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [repair-one-in=n] [pack=bytes] [recent=n] [plain-transactions]
+//	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [repair-one-in=n] [pack=bytes] [recent=n] [plain-writes]
+//	                            with plain-writes, writes take the path of expiry and eviction: they skip the register at every level
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
 //	a: t1 lock k                a step of a transaction over several slots: see story_span_test.go
 //	a: home x                   a transaction for the leader to coordinate: see story_home_test.go
@@ -506,7 +507,7 @@ func newStageOf(line string) (*stage, error) {
 	limits := local.Limits{RepairOneIn: 1 << 30}
 	for _, arg := range strings.Fields(line)[1:] {
 		key, value, _ := strings.Cut(arg, "=")
-		if key == "plain-transactions" {
+		if key == "plain-writes" {
 			plain = true
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 
 // storyOp is an operation of a story: one verb of Redis's, or several in a MULTI.
 type storyOp struct {
-	request.NoRepeat
+	request.NoRenewal
 	s      *stage
 	number int
 	text   string

@@ -14,17 +14,20 @@ import (
 )
 
 // atomic returns Request.Atomic as the server sets it: see package route.
-func (op *storyOp) atomic(plainTransactions bool) bool {
-	has := func(verbs ...string) bool {
-		return slices.ContainsFunc(op.verbs, func(v []string) bool { return slices.Contains(verbs, v[0]) })
-	}
-	flush := len(op.verbs) == 1 && has("FLUSH")
-	facts := route.Operation{Write: op.write, Compound: len(op.verbs) > 1, Dependent: !op.reads.Blind && !flush, Pops: has("POP", "LPOP", "ZPOPMIN")}
-	return route.Choose(facts, route.Cluster{Replicas: 3, PlainTransactions: plainTransactions}).Atomic
+func (op *storyOp) atomic() bool {
+	flush := len(op.verbs) == 1 && op.verbs[0][0] == "FLUSH"
+	facts := route.Operation{Write: op.write, Compound: len(op.verbs) > 1, Dependent: !op.reads.Blind && !flush}
+	return route.Choose(facts, route.Cluster{Replicas: 3}).Atomic
 }
 
-// WantsReceipt implements Recoverable.
-func (op *storyOp) WantsReceipt() bool { return strings.HasPrefix(op.text, "POP ") }
+// isAtomic returns Request.Atomic for an operation. On a stage with plain writes, only pops have it.
+func (s *stage) isAtomic(op *storyOp) bool {
+	pops := func(verb []string) bool { return slices.Contains([]string{"POP", "LPOP", "ZPOPMIN"}, verb[0]) }
+	return op.atomic() && (!s.plain || slices.ContainsFunc(op.verbs, pops))
+}
+
+// Pops implements request.Recoverable.
+func (op *storyOp) Pops() bool { return strings.HasPrefix(op.text, "POP ") }
 
 // expectReceipt checks that a node can tell the client's node the reply of a write whose primary has failed.
 func (s *stage) expectReceipt(f []string) error {

@@ -20,7 +20,7 @@ import (
 // between, every operation is answered as if the ring had stood still: no TIMEOUT, no UNAVAILABLE, no error, and every INCR counts
 // once.
 //
-// Three seeds in four, which are quicker, run only plain writes, with plain-transactions. In the others a switch may end the ballot of an INCR
+// Three seeds in four, which are quicker, run only plain writes. In the others a switch may end the ballot of an INCR
 // or a SET, which is then repeated, as the driver does. Only a single new replica cannot answer such a repeat.
 func TestSwitchesEndNothing(t *testing.T) {
 	moves := []struct{ name, from, to string }{

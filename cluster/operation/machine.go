@@ -31,7 +31,6 @@ type Machine struct {
 
 	// latest limits the deadline of a further try. It is 0 if the caller has set the deadline.
 	latest timing.Time
-	epoch  ring.Epoch // of the ring before the first try
 }
 
 // Init takes over the request of a new operation, and sets the fields that the caller has left empty.
@@ -42,7 +41,7 @@ func (m *Machine) Init(r *request.Request, h Host, n *Node, now timing.Time) {
 	r.Bytes, r.Recovers = cmp.Or(r.Bytes, needs.Bytes), r.Deadline == 0 && needs.Recovery != nil
 	r.ReadLevel.Level, r.WriteLevel.Level = cmp.Or(r.ReadLevel.Level, quorum.Quorum), cmp.Or(r.WriteLevel.Level, quorum.Quorum)
 	if r.Deadline == 0 {
-		m.latest, m.epoch = math.MaxInt64, n.Ring().Epoch()
+		m.latest = math.MaxInt64
 		m.setDeadline(r, now)
 	}
 }
@@ -128,7 +127,7 @@ func (m *Machine) restart(why reason) timing.Time {
 	case walked:
 		r.ReadsLong = false // if the names are evicted already, the core walks
 	case queueFull:
-		m.latest, m.epoch = math.MaxInt64, m.node.Ring().Epoch() // an earlier recovery limits no further try
+		m.latest = math.MaxInt64 // an earlier recovery limits no further try
 	}
 	m.host.Prepare()
 	now := m.node.Time()
@@ -271,7 +270,7 @@ type Recovery struct {
 // Recover gives the final result to an operation for which Finish has returned true.
 func (m *Machine) Recover(op request.Recoverable, peers Peers) (done Recovery) {
 	r := m.req
-	steps := recovery.New(recovery.Call{Op: op, Slot: r.Slot, Atomic: r.Atomic, Deadline: r.Deadline, Epoch: m.epoch, Err: r.Err}, m.node.View)
+	steps := recovery.New(recovery.Call{Op: op, Slot: r.Slot, Atomic: r.Atomic, Deadline: r.Deadline, Err: r.Err}, m.node.View)
 	for s := range steps.Steps {
 		switch s.Kind {
 		case recovery.Sleep:

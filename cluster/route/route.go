@@ -42,9 +42,6 @@ type Operation struct {
 	Compound bool
 	// Dependent marks a write whose reply or result depends on the old state of its keys. That is every write except a blind SET.
 	Dependent bool
-	// Pops marks a write with a pop from a list or a sorted set. Only the register delivers its element exactly once, so
-	// plain-transactions does not apply to it.
-	Pops bool
 	// OneSlotDB marks an operation in a one-slot database. Its applications expect a single Redis, so every write must run exactly once.
 	OneSlotDB bool
 	// InTransaction marks an operation that belongs to a transaction at any level: a step of two-phase commit, a request to a home, the
@@ -59,8 +56,8 @@ type Cluster struct {
 	Standalone bool
 	// Replicas is the number of replicas of the operation's first slot.
 	Replicas int
-	// PlainTransactions and MultiBySlot are the settings plain-transactions and multi-by-slot.
-	PlainTransactions, MultiBySlot bool
+	// MultiBySlot is the setting multi-by-slot.
+	MultiBySlot bool
 }
 
 // Route is how an operation runs. It travels with the operation, in request.Request.Route.
@@ -85,7 +82,7 @@ func Choose(op Operation, c Cluster) Route {
 		return Route{Path: TwoPhase}
 	}
 	r := Route{Path: Quorum, replicas: uint8(c.Replicas)}
-	r.Atomic = op.Write && (op.Compound || op.Dependent || op.OneSlotDB) && (op.Pops || !c.PlainTransactions)
+	r.Atomic = op.Write && (op.Compound || op.Dependent || op.OneSlotDB)
 	if !op.Flush && (op.InTransaction || op.linear() || r.Atomic && op.majority(c)) {
 		r.Path = Register
 	}
@@ -101,7 +98,7 @@ func (r Route) Fits(c Cluster) bool {
 }
 
 func (op Operation) splits(c Cluster) bool {
-	return op.Divisible && !op.linear() && (c.MultiBySlot || c.PlainTransactions || !op.majority(c))
+	return op.Divisible && !op.linear() && (c.MultiBySlot || !op.majority(c))
 }
 
 func (op Operation) linear() bool { return op.Level.Level == quorum.Linear }

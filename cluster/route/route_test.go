@@ -16,18 +16,16 @@ func TestChoose(t *testing.T) {
 		{quorum.One, three},
 		{quorum.Quorum, three},
 		{quorum.Quorum, Cluster{Replicas: 3, MultiBySlot: true}},
-		{quorum.Quorum, Cluster{Replicas: 3, PlainTransactions: true}},
-		{quorum.Linear, Cluster{Replicas: 3, MultiBySlot: true, PlainTransactions: true}},
+		{quorum.Linear, Cluster{Replicas: 3, MultiBySlot: true}},
 	}
 	type paths [len(columns)]Path
 	var (
-		plain       = paths{Local, Quorum, Quorum, Quorum, Quorum, Register}
-		transaction = paths{Local, Quorum, Register, Register, Quorum, Register}
-		pop         = paths{Local, Quorum, Register, Register, Register, Register}
-		step        = paths{Local, Register, Register, Register, Register, Register}
-		flush       = paths{Local, Quorum, Quorum, Quorum, Quorum, Quorum}
-		indivisible = paths{Joint, TwoPhase, TwoPhase, TwoPhase, TwoPhase, TwoPhase}
-		divisible   = paths{Joint, BySlot, TwoPhase, BySlot, BySlot, TwoPhase}
+		plain       = paths{Local, Quorum, Quorum, Quorum, Register}
+		transaction = paths{Local, Quorum, Register, Register, Register}
+		step        = paths{Local, Register, Register, Register, Register}
+		flush       = paths{Local, Quorum, Quorum, Quorum, Quorum}
+		indivisible = paths{Joint, TwoPhase, TwoPhase, TwoPhase, TwoPhase}
+		divisible   = paths{Joint, BySlot, TwoPhase, BySlot, TwoPhase}
 	)
 	for _, row := range []struct {
 		name string
@@ -37,7 +35,6 @@ func TestChoose(t *testing.T) {
 		{"GET", Operation{}, plain},
 		{"SET", Operation{Write: true}, plain},
 		{"INCR", Operation{Write: true, Dependent: true}, transaction},
-		{"LPOP", Operation{Write: true, Dependent: true, Pops: true}, pop},
 		{"GET in a one-slot database", Operation{OneSlotDB: true}, plain},
 		{"SET in a one-slot database", Operation{Write: true, OneSlotDB: true}, transaction},
 		{"EVAL_RO or WATCH in one slot", Operation{Compound: true}, plain},
@@ -55,7 +52,7 @@ func TestChoose(t *testing.T) {
 	} {
 		for i, c := range columns {
 			row.op.Level.Level = c.level
-			atomic := !c.cluster.Standalone && (row.want == pop || row.want == transaction && !c.cluster.PlainTransactions)
+			atomic := !c.cluster.Standalone && row.want == transaction
 			if got := Choose(row.op, c.cluster); got.Path != row.want[i] || got.Atomic != atomic {
 				t.Errorf("%s at %v in %+v: got %+v, want %v and Atomic %v", row.name, c.level, c.cluster, got, row.want[i], atomic)
 			}

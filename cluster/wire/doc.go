@@ -103,11 +103,11 @@
 //	ReadReply   status u8 | same bytes | n rows | n dissents ?
 //	  status    plus 128 if dissents follow
 //	  dissent   index of the key n | empty u8 | witness bytes
-//	Write       slot u16 | reason u8 | flags u8 | last hlc u64 | stamp | for u64 ? | previous hlc u64 ? |
+//	Write       slot u16 | reason u8 | flags u8 | last hlc u64 | stamp | for u64 ? |
 //	            born hlc u64 ? | receipt ? | commit ? | n rows | record ?
 //	  reason    plus 128 if it relies on the permission to write, plus 64 if it is tentative and born follows
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
-//	            64 it adds no data, 128 previous follows
+//	            64 it adds no data
 //	  commit    linear u8 | n receipts
 //	  receipt   origin | reply bytes
 //	  origin    node u64 | incarnation u64 | id u64

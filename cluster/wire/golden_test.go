@@ -127,7 +127,7 @@ func samples() []sample {
 		{"write with a record", &Write{Header: sampleHead, Slot: 16383, Reason: ReasonClient, Rows: entry.Rows, Record: recorded.Record}},
 		{"entry with a record", &Accept{Header: sampleHead, Version: version, Entries: []*Entry{&recorded, entry}}},
 		{"tentative write", &Write{
-			Header: sampleHead, Slot: 5, Reason: ReasonClient, Tell: true, Guarded: true, Previous: 3, Born: 4, Rows: entry.Rows,
+			Header: sampleHead, Slot: 5, Reason: ReasonClient, Tell: true, Guarded: true, Born: 4, Rows: entry.Rows,
 			Receipt: &Receipt{Origin: Origin{Node: 1, Inc: 2, ID: 3}, Reply: []byte("+OK")},
 		}},
 		{"forwarded blind write", &Forward{Header: sampleHead, Write: true, Origin: Origin{Node: 1, Inc: 2, ID: 3}, Try: Try{Born: 4}, Body: []byte("set")}},

@@ -95,8 +95,8 @@ var (
 				Header: anyHead.Draw(t, "head"), Slot: anySlot.Draw(t, "slot"), Reason: Reason(rapid.IntRange(1, int(reasonEnd)-1).Draw(t, "reason")),
 				Tell: rapid.Bool().Draw(t, "tell"), Acks: rapid.Bool().Draw(t, "acks"), Last: object.HLC(rapid.Uint64().Draw(t, "last")),
 				Stamp: anyStamp.Draw(t, "stamp"), For: object.NodeID(rapid.Uint64().Draw(t, "for")), Rows: list(t, anyRow, 6),
-				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"), Previous: object.HLC(rapid.Uint64().Draw(t, "previous")),
-				Record: anyRecord.Draw(t, "record"), Permitted: rapid.Bool().Draw(t, "permitted"),
+				Receipt: rapid.Ptr(anyReceipt, true).Draw(t, "receipt"),
+				Record:  anyRecord.Draw(t, "record"), Permitted: rapid.Bool().Draw(t, "permitted"),
 				Born: object.HLC(rapid.OneOf(rapid.Just[uint64](0), rapid.Uint64()).Draw(t, "born")),
 			}
 		}),

@@ -22,9 +22,6 @@ type Write struct {
 	Frees   bool     // ReasonClient: as Step.Frees
 	// Permitted says that the plain operation relies on the permission to write, so a fence withholds the ack. Guarded implies that.
 	Permitted bool
-	// Previous is the Last of the sender's previous plain write with a Receipt in the partition, or the sender's clock at its start. Only a
-	// plain write with ReasonClient has it; else it is 0.
-	Previous object.HLC
 	// Born is set in a tentative write, which the sender has not stored. The receiver stores the rows and keeps the receipt only if it
 	// acknowledges them. StatusLocked says that it never will. The value is that of Try.Born.
 	Born   object.HLC
@@ -82,7 +79,6 @@ const (
 	writeCommit  = 1 << 4 // Commit follows
 	writeGuarded = 1 << 5
 	writeFrees   = 1 << 6
-	writeLinked  = 1 << 7 // Previous follows
 
 	// In the byte of the reason:
 	writePermitted = 1 << 7
@@ -92,9 +88,6 @@ const (
 func (m *Write) bodySize() (s sizer) {
 	s.add(2 + 2 + 8 + 24)
 	if m.For != 0 {
-		s.add(8)
-	}
-	if m.Previous != 0 {
 		s.add(8)
 	}
 	if m.Born != 0 {
@@ -115,15 +108,11 @@ func (m *Write) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, recordedSlot(m.Slot, m.Record))
 	dst = append(dst, byte(m.Reason)|bit(m.Permitted, writePermitted)|bit(m.Born != 0, writeTentative))
 	dst = append(dst, bit(m.Tell, writeTell)|bit(m.For != 0, writeFor)|bit(m.Acks, writeAcks)|
-		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees)|
-		bit(m.Previous != 0, writeLinked))
+		bit(m.Receipt != nil, writeReceipt)|bit(m.Commit != nil, writeCommit)|bit(m.Guarded, writeGuarded)|bit(m.Frees, writeFrees))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Last))
 	dst = appendStamp(dst, m.Stamp)
 	if m.For != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.For))
-	}
-	if m.Previous != 0 {
-		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Previous))
 	}
 	if m.Born != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Born))
@@ -164,7 +153,7 @@ func (r *reader) write(one *writeMemory) *Write {
 	if m.Reason == 0 || m.Reason >= reasonEnd {
 		r.Fail(ErrUnknown)
 	}
-	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded | writeFrees | writeLinked)
+	f := r.flags(writeTell | writeFor | writeAcks | writeReceipt | writeCommit | writeGuarded | writeFrees)
 	m.Frees = f&writeFrees != 0
 	m.Tell, m.Acks, m.Guarded = f&writeTell != 0, f&writeAcks != 0, f&writeGuarded != 0
 	m.Last = object.HLC(r.Uint64())
@@ -172,10 +161,6 @@ func (r *reader) write(one *writeMemory) *Write {
 	if f&writeFor != 0 {
 		m.For = object.NodeID(r.Uint64())
 		r.Require(m.For != 0)
-	}
-	if f&writeLinked != 0 {
-		m.Previous = object.HLC(r.Uint64())
-		r.Require(m.Previous != 0)
 	}
 	if reason&writeTentative != 0 {
 		m.Born = object.HLC(r.Uint64())

@@ -36,6 +36,9 @@ func newConfigCheck(p cli.Process) *cobra.Command {
 			if err := node.CheckUsers(l.Config); err != nil {
 				return err
 			}
+			for _, advice := range l.Retired {
+				cmd.PrintErrln("rondo:", advice)
+			}
 			for _, reason := range l.Skipped {
 				cmd.PrintErrln("rondo: a variable is ignored:", reason)
 			}

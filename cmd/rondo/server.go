@@ -83,6 +83,9 @@ func serve(ctx context.Context, l conf.Loaded, reload func() (conf.Config, error
 	// SIGHUP reopens the log. Certificates are read again by the next handshake. A closing terminal sends SIGHUP too, and does not
 	// end the node.
 	defer onHangup(log.hangup)()
+	for _, advice := range l.Retired {
+		log.Warn("a setting is ignored", "reason", advice)
+	}
 	for _, reason := range l.Skipped {
 		log.Warn("a variable is ignored", "reason", reason)
 	}

@@ -228,6 +228,8 @@ func (t *translator) plain(e *entry) {
 		e.note(Manual, "%s", o.manual)
 	case o != nil:
 		e.note(NotNeeded, "%s", cmp.Or(o.unneeded, "This value asks for nothing that Rondo lacks."))
+	case conf.IsRetired(e.key):
+		e.note(NotNeeded, "Rondo has no such setting. %s.", conf.RetiredAdvice)
 	case isModuleSetting(e.key):
 		e.note(NotNeeded, "It belongs to a module or a data type that Rondo lacks.")
 	default:

@@ -116,7 +116,7 @@ func (h feedHost) Pause(reason error) bool {
 // feedAppend makes a request.Recoverable of an append. It is a transaction, so it needs neither a renewal nor a repeat.
 type feedAppend struct {
 	request.ForwardedOp
-	request.NoRepeat
+	request.NoRenewal
 	ctx context.Context
 }
 

@@ -52,6 +52,10 @@ func apply(cfg *conf.Config, values map[string]string) (sources, error) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		s, known := conf.Lookup(name)
 		switch {
+		case conf.IsRetired(name):
+			if retired := (&conf.RetiredError{Value: values[name]}); !retired.Harmless() {
+				errs = append(errs, retired)
+			}
 		case !known:
 			errs = append(errs, &conf.Error{Setting: name, Unknown: true, Meant: conf.Suggest(name)})
 		case refusals[s.Name] != "":

@@ -17,7 +17,6 @@ import (
 //	        = count | command ... | count | watched ...  kind 2: a transaction; see also NewPublication
 //	        = count | key ...                          kind 3: WATCH
 //	        = count | key ... | kind u8 | rest         kind 4: another kind, with scripts, and keys that these touch
-//	        = first | reply bytes | kind u8 | rest     kind 5: a Repeat of another kind
 //	        = after hlc u64 | count | end ...          kind 6: a Renewal
 //	        = options u8 | kind u8 | rest              kind 7: one of the kinds 1 to 4, with Options
 //	        = options u8 | rights | kind u8 | rest     kind 8: as kind 7, with the user's rights in the encoding of package rights
@@ -25,13 +24,11 @@ import (
 //	        = count | source | command ...             kind 10: a pipeline with scripts, within the kinds 4, 7 and 8
 //	        = count | key ...                          kind 11: WATCH with Watch.DateAbsence
 //	        = node u64 | kind u8 | rest                kind 12: kind 7 or 8, with Options.Node
-//	        = limit hlc u64 | excuse u64 | as kind 5    kind 13: a Repeat with FirstRun.Limit
 //	        = key | oldest ms u64 | count | entry ...  kind 14: a FeedAppend; an entry is count | bytes ...
 //	        = max bytes u64 | reset after ms u64 | as kind 14    kind 15: a FeedAppend with FeedOptions
 //	source  = uvarint: 0, or the number of an earlier command, from 1 on, whose first argument replaces this command's
 //	run     = from | to | most | last u8               from and to are bytes
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
-//	first   = after hlc u64 | primary u64 | first hlc u64 | last hlc u64
 //	end     = key | flags u8: 1 sorted set, 2 last | elements u64
 //	command = db u8 | name | count | argument ...      arguments without the name; of object|encoding all but OBJECT
 //	watched = key | hlc u64 | node u64 | incarnation u64
@@ -44,7 +41,6 @@ const (
 	bodyMulti    = 2
 	bodyWatch    = 3
 	bodyTouched  = 4
-	bodyRepeat   = 5
 	BodyRenewal  = 6
 	bodyOptions  = 7
 	bodyRights   = 8
@@ -53,7 +49,6 @@ const (
 
 	bodyDatedWatch = 11
 	bodyNode       = 12
-	bodyCovering   = 13
 	BodyFeed       = 14
 
 	BodyFeedOptions = 15
@@ -200,11 +195,7 @@ func (r *BodyReader) operation() Op {
 	if version := r.Uint8(); version != BodyVersion {
 		r.Fail(fmt.Errorf("version %d", version))
 	}
-	kind := r.Uint8()
-	if kind == bodyRepeat || kind == bodyCovering {
-		return r.repeat(kind)
-	}
-	return r.withOptions(kind)
+	return r.withOptions(r.Uint8())
 }
 
 func (r *BodyReader) withTouched(kind byte) Op {

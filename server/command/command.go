@@ -25,7 +25,7 @@ type Op interface {
 	Traits() Traits
 }
 
-// Traits say how an operation is batched, fetched and repeated. Most operations have none.
+// Traits say how an operation is batched and fetched. Most operations have none.
 type Traits struct {
 	// SharesRows says that it reads mostly the same rows as other operations on its key, although it names ranges: see Joins.
 	SharesRows bool
@@ -35,9 +35,6 @@ type Traits struct {
 	ReadsStamps bool
 	// Searches and NeverSearches decide the function Searches, whatever the read set is.
 	Searches, NeverSearches bool
-	// Overwrites names the fields that the operation replaces, and Until is the expiry that it sets, or nil: see Repeat.
-	Overwrites Overwrite
-	Until      *Deadline
 }
 
 // Defaults has the methods of Op that most operations do not need. Embed it as the first field, where it takes no memory.

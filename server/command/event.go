@@ -59,9 +59,6 @@ func AddEvents(to *outbox.Events, op Op) {
 	if op == nil {
 		return
 	}
-	if r, ok := Inner(op).(*Repeat); ok { // the record of the first run may be on too few replicas
-		op = r.op
-	}
 	for _, e := range op.Events() {
 		to.AddWithValue(outbox.Class(e.Class), e.Name, e.Key, e.value)
 	}

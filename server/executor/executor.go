@@ -40,9 +40,9 @@ type Node interface {
 
 // Settings are the settings of execution that can change at run time.
 type Settings struct {
-	PlainTransactions, MultiBySlot bool
-	Limits                         span.Limits
-	Order                          order.Mode
+	MultiBySlot bool
+	Limits      span.Limits
+	Order       order.Mode
 }
 
 // Options are the parameters of NewShared.
@@ -180,7 +180,7 @@ func (x *Executor) choose(op *route.Operation, slot object.Slot) route.Route {
 	settings := x.shared.settings.Load()
 	c := route.Cluster{
 		Standalone: x.Topology.Standalone(), Replicas: int(x.Topology.Place(slot).Replicas),
-		PlainTransactions: settings.PlainTransactions, MultiBySlot: settings.MultiBySlot,
+		MultiBySlot: settings.MultiBySlot,
 	}
 	return route.Choose(*op, c)
 }
@@ -201,7 +201,6 @@ func (x *Executor) decide(t *Step, op command.Op, at Location, divisible bool) d
 	if t.write && !x.Topology.Standalone() { // the test only saves time
 		reads := op.Reads()
 		facts.Compound, facts.Dependent = t.compound(reads.Keys), !reads.Blind
-		facts.Pops = facts.Dependent && t.hasPop()
 	}
 	return decision{x.choose(&facts, at.Slot), levels}
 }

@@ -15,7 +15,7 @@
 // The long forms run one workload harder, and check its promises about time:
 //
 //	TestChaos         stress.Keys and stress.Scribbles; each reply comes in time, and a client with all addresses waits at most 2 s
-//	TestLinear        histories at LINEAR, which package linear checks; TestQuorumIsNotLinear must find a violation
+//	TestLinear        histories at LINEAR, which package linear checks; TestOneIsNotLinear must find a violation
 //	TestTransactions  transfers and list appends over slots, which package serial checks; TestMultiBySlotIsNotAtomic must find violations
 //	TestOnce...       stress.Once; no command may fail, although other nodes are killed or a link is cut
 //	TestTracking      the caches of go-redis and rueidis; a copy may be out of date until its node notices that it has lost other nodes
@@ -38,7 +38,7 @@
 //	CHAOS_NODES       sizes of the clusters of the long forms (3,5; 3 with -short)
 //	CHAOS_ONLY        the faults of TestGate, TestChaos, TestLinear and TestTransactions, "kill,cut"
 //	CHAOS_OFFSET_BIN  a rondo with the build tag clockoffset, in place of a new build
-//	LINEAR            how long TestLinear runs, "30m"; without it TestQuorumIsNotLinear and TestFailoverGap are skipped too
+//	LINEAR            how long TestLinear runs, "30m"; without it TestOneIsNotLinear and TestFailoverGap are skipped too
 //	TRANSACTIONS      how long TestTransactions runs, "30m"; without it TestMultiBySlotIsNotAtomic and TestLockedAfterKill are skipped too
 //	ENDURANCE         how long TestEndurance runs, "1h"; without it that test is skipped
 //	TRACKING          how long TestTracking runs, "10m" (each fault once)

@@ -35,14 +35,14 @@ func TestLinear(t *testing.T) {
 	})
 }
 
-// TestQuorumIsNotLinear shows that the check can fail. Its faults leave an old primary running. It stops at the first fault that leaves a violation.
-func TestQuorumIsNotLinear(t *testing.T) {
+// TestOneIsNotLinear shows that the check can fail. Its faults leave an old primary running. It stops at the first fault that leaves a violation.
+func TestOneIsNotLinear(t *testing.T) {
 	length := longLength(t, "LINEAR")
-	s := newSceneOf(t, 3, light("--plain-transactions=yes"))
+	s := newSceneOf(t, 3, light())
 	s.load.Expected = []string{linearWorkload}
-	recordFor(s, "QUORUM", "mute,deaf,cut,pause", length)
+	recordFor(s, "ONE", "mute,deaf,cut,pause", length)
 	if !s.load.Violated(linearWorkload) {
-		t.Error("the check found no violation at QUORUM")
+		t.Error("the check found no violation at ONE")
 	}
 }
 

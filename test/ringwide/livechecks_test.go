@@ -108,7 +108,6 @@ func clusterChecks() checks {
 		"consistency.write":     replies("ONE", splitMulti, "transactions_over_slots:1"),
 		"multi-by-slot":         replies("yes", splitMulti, "transactions_over_slots:1"),
 		"pipeline-order":        overlapsOverwrites,
-		"plain-transactions":    replies("yes", splitMulti, "transactions_over_slots:1"),
 		"sync-transactions":     checkSyncTransactions,
 		"transaction-max-keys":  replies("2", "MSETNX a 1 b 2 c 3", "transaction-max-keys"),
 		"transaction-max-bytes": replies("1kb", "DEL a b; MSETNX a 1 b "+strings.Repeat("v", 2000), "transaction-max-bytes"),

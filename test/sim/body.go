@@ -14,7 +14,7 @@ import (
 
 // Operations and replies travel between nodes in the product's encodings. A header tells the checks what the bytes stand for:
 //
-//	body  = id of the record | after | the product's body    after is FirstRun.After for a repeat or a renewal, else 0
+//	body  = id of the record | after | the product's body    after is that of a renewal, else 0
 //	reply = index in history.replies | the product's reply
 //
 // I65 judges the commands that a node has parsed from a body. I66: a reply arrives as it was sent.
@@ -72,8 +72,8 @@ func (n *node) Parse(slot object.Slot, body []byte) (request.ForwardedOp, error)
 	switch {
 	case after != 0:
 		o.real = o.build()
-		c := &coverOp{op: o, first: product.FirstRun{After: after}, body: rest}
-		c.cover, err = corecmd.NewDecoder(n.w.table).ParseBody(layout, slot, rest)
+		c := &renewalOp{op: o, after: after, body: rest}
+		c.renewal, err = corecmd.NewDecoder(n.w.table).ParseBody(layout, slot, rest)
 		return c, o.mustDecode(err)
 	case o.rec.form() == formFlush:
 		o.real = o.build()

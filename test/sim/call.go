@@ -36,7 +36,7 @@ func (t *task) newCall(rec *record, r request.Request) *call {
 	c := &call{Request: r, rec: rec, node: n, task: t, part: n.w.partitionOf(r.Slot)}
 	c.view = operation.Node{
 		View: recovery.View{
-			Timeout: rec.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive, Overdue: n.overdue,
+			Timeout: rec.timeout, Time: n.time, Clock: n.Now, Alive: n.Alive,
 			Ring:   func() *ring.Ring { return n.w.ringOf(n.target) },
 			Linked: func(id object.NodeID) bool { return n.linked(n.w.nodeOf(id)) },
 		},

@@ -324,10 +324,10 @@ func (r *record) route(w *world) route.Route {
 	compound := r.script || len(r.commands) > 1 && first.verb != verbFlush
 	op := route.Operation{
 		Write: r.write, Level: r.levels[b2u(r.write)], Compound: compound, SeveralSlots: compound && w.plan.spans(r.commands),
-		OneSlotDB: w.plan.groupOf(first.key) != nil, Dependent: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb.dependent() }),
-		Pops: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb == verbPop }), Flush: first.verb == verbFlush,
+		OneSlotDB: w.plan.groupOf(first.key) != nil && !first.verb.sweeps(), Flush: first.verb == verbFlush,
+		Dependent: slices.ContainsFunc(r.commands, func(c command) bool { return c.verb.dependent() }),
 	}
-	return route.Choose(op, route.Cluster{Replicas: w.ring.Replicas(), PlainTransactions: !r.transacts})
+	return route.Choose(op, route.Cluster{Replicas: w.ring.Replicas()})
 }
 
 // serve is the goroutine of the client's connection.

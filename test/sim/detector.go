@@ -134,12 +134,6 @@ func (n *node) sicknessOf(id object.NodeID) sickness.State {
 func (n *node) sick(id object.NodeID) bool    { return n.sicknessOf(id).Sick() }
 func (n *node) overdue(id object.NodeID) bool { return n.w.now < n.lateness[id].overdue }
 
-// forwards implements local.Options.Forwards.
-type forwards struct{ n *node }
-
-func (f forwards) Prompt() bool { return f.n.promptAt <= f.n.w.now }
-func (f forwards) Expired()     { f.n.promptAt = f.n.w.now + second }
-
 func (p *plan) drawSickness(r rng) {
 	if p.has(featureSick) {
 		p.sickness = faultPlan{every: r.log(100*millisecond, 2*second), lasts: r.log(50*millisecond, 3*second)}

@@ -35,7 +35,7 @@
 // # Strict keys
 //
 // Every run without lazy disks has two strict keys: a string, and a hash, set, sorted set or stream. They get only real commands at QUORUM, which are
-// routed and recovered as with default settings. In each of six rounds, four clients at several nodes mix plain overwrites, transactions and reads on
+// routed and recovered as with default settings. In each of six rounds, four clients at several nodes mix blind SETs, transactions and reads on
 // one of these keys. Most rounds begin with a race, such as several ZREMs of one member, or SET XX beside DEL. In the profile chaos, some rounds cut the
 // link between the first two replicas.
 //
@@ -56,7 +56,6 @@
 // every pair of features meets in some seed. Only the profile limits them: a stable or calm run has none of the faults that its checks rule out.
 // Some features turn others on, as power does with lazy and spans. Result.Plan lists the features of a run, and Config can force some.
 //
-//	plain      four in five operations run with plain-transactions; without it, one in five
 //	batches    transactions in one slot run in batches
 //	spans      the keys of each group lie in several slots
 //	mixed      transactions over several slots use the clients' ordinary keys
@@ -86,7 +85,7 @@
 //
 // # Commands
 //
-// A verb becomes the arguments of a real command, which server/command parses and evaluates. A MULTI, a batch, a repeat and a renewal are the real
+// A verb becomes the arguments of a real command, which server/command parses and evaluates. A MULTI, a batch and a renewal are the real
 // operations too. A script is a real Program, with a Go function in place of Lua. Forwarded operations and their replies travel in the real
 // encodings. The simulator's own model says which reply and which changes each evaluation must have: see I65.
 //
@@ -134,7 +133,7 @@
 //
 // # The register
 //
-// As in a real cluster, MULTIs, scripts and all writes that are no plain overwrites are transactions at QUORUM and above. A client's node
+// As in a real cluster, MULTIs, scripts and all writes except a blind SET are transactions at QUORUM and above. A client's node
 // recovers most transactions that time out. Every run also has one or two groups of up to four
 // strings, counters, hashes and lists in one slot. All writes of a group use the register: those of the first group at LINEAR, with short
 // leases that nodes sweep, and those of the second at QUORUM.
@@ -174,7 +173,7 @@
 // separately, so that TIMEOUT cannot hide a core that answers late or never.
 //
 // The feature recovery adds a duel in which a primary crashes, pauses or is cut off during a write, sometimes with a second replica.
-// These runs also recover reads, plain SETs and pops below QUORUM, and send bursts of transactions to their homes. Totals.WriteTo prints how
+// These runs also recover reads, blind SETs and pops below QUORUM, and send bursts of transactions to their homes. Totals.WriteTo prints how
 // often each decision of the recovery and the homes was taken.
 //
 // In a quarter of the duels, an Accept reaches only one follower. The leader or that follower then crashes, the leader serves a read,
@@ -298,7 +297,7 @@
 //	I39 totals      a counter does not get a total for each transaction
 //	I40 backup      a backup has a state that each group had while the backup was taken
 //	I41 gaps        over ordered links, a stream shows no entry without the earlier entries, whatever their size
-//	I42 once        only one evaluation of a write is ever stored, and the client gets its reply; a repeated overwrite covers the first run
+//	I42 once        only one evaluation of a write is ever stored, and the client gets its reply
 //	I44 ledger      a power cut leaves each transfer whole or absent: the balances of a ledger always add up to zero
 //	I50 participants only participants store rows or hints of a partition that is purged, and no other member delays the purge
 //	I51 audit       an audit brings back a row that was removed from one store

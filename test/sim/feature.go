@@ -9,8 +9,7 @@ import (
 type feature uint8
 
 const (
-	featurePlain feature = iota
-	featureBatches
+	featureBatches feature = iota
 	featureSpans
 	featureMixed
 	featureHomes
@@ -58,7 +57,6 @@ var features = [featureCount]struct {
 	fault   FaultSet
 	implies featureSet
 }{
-	featurePlain:    {name: "plain", share: 0.4, mildest: ProfileCalm},
 	featureBatches:  {name: "batches", share: 0.7, mildest: ProfileCalm},
 	featureSpans:    {name: "spans", share: 0.35, mildest: ProfileCalm},
 	featureMixed:    {name: "mixed", share: 0.25, mildest: ProfileCalm},

@@ -135,13 +135,6 @@ func (s severalKeys) Events() (all []product.Event) {
 // AddEvents implements request.Needs.Events.
 func (o *op) AddEvents(to *outbox.Events) { product.AddEvents(to, o.real) }
 
-// AddEvents implements request.Needs.Events. A renewal has no events.
-func (o *coverOp) AddEvents(to *outbox.Events) {
-	if !o.Pops() {
-		o.op.AddEvents(to)
-	}
-}
-
 // watchedSink shows each delivery to the checks.
 type watchedSink struct {
 	feed.Sink
@@ -195,7 +188,7 @@ const sinkID = math.MaxUint32
 // sinkOp adds the simulator's header to the body of a sink's operation.
 type sinkOp struct {
 	request.ForwardedOp
-	request.NoRepeat // an append is a transaction
+	request.NoRenewal // an append is a transaction
 }
 
 func (o *sinkOp) Needs() request.Needs {

@@ -45,7 +45,6 @@ const (
 	writeTransaction
 	writeBatched
 	writeSpanning
-	writeRepeated
 	writeFlush
 	writeSweep
 	writeWeak
@@ -53,7 +52,7 @@ const (
 )
 
 func (k writeKind) String() string {
-	return [writeKinds]string{"plain", "fast path", "transactions", "batched", "several slots", "repeated", "flushed keys", "expiry", "below QUORUM"}[k]
+	return [writeKinds]string{"plain", "fast path", "transactions", "batched", "several slots", "flushed keys", "expiry", "below QUORUM"}[k]
 }
 
 func (l *feedLog) kindOf(t touch) writeKind {
@@ -64,8 +63,6 @@ func (l *feedLog) kindOf(t touch) writeKind {
 		return writeFlush
 	case c.verb.sweeps():
 		return writeSweep
-	case rec.covered:
-		return writeRepeated
 	case rec.spans:
 		return writeSpanning
 	case rec.results[t.i].batched:
@@ -162,9 +159,9 @@ func (l *feedLog) check() {
 func (l *feedLog) checkCause(c change) {
 	w, rec, key := l.w, c.rec, c.command().key
 	switch {
-	case rec.outcome == refused && (!rec.covered || c.command().verb != verbPop):
+	case rec.outcome == refused && !rec.renewed:
 		w.fail("I81 phantom", key, "the feed has an event of a refused write: %v", rec)
-	case rec.covered, !l.synced(c.command()):
+	case rec.renewed, !l.synced(c.command()):
 	case rec.outcome == succeeded && (c != c.answered() || !rec.results[c.i].applied):
 		w.fail("I81 phantom", key, "the feed has an event of the evaluation at %v, which was discarded: %v", c.at, rec)
 	}

@@ -82,14 +82,12 @@ func (n *node) scatterBacklog(r rng) {
 }
 
 // checkUnharmed is I68: if hiccups and verdicts of lateness are the only faults, no command fails that runs as with default settings.
-// The simulator recovers plain overwrites only on the strict keys, so it does not judge those of the other keys.
 func (w *world) checkUnharmed(rec *record) {
 	flush := rec.commands[0].verb == verbFlush
-	plain := rec.write && !rec.atomic && rec.levels[1] != atLinear && !flush
 	if timeout, ok := errors.AsType[*request.TimeoutError](rec.err); ok && flush && timeout.Progress != request.NotStarted && rec.finished-rec.invoked < w.plan.deadline*3/4 {
 		return // a real node repeats it
 	}
-	if !w.plan.onlyHiccups || !rec.byDefault() || plain && !w.plan.isStrict(rec) || rec.commands[0].verb.sweeps() {
+	if !w.plan.onlyHiccups || !rec.byDefault() || rec.commands[0].verb.sweeps() {
 		return
 	}
 	w.totals.Checks[checkUnharmed]++

@@ -8,7 +8,7 @@ import (
 )
 
 // promisesOrder reports whether I10 holds for a key. Where every node sees every other all the time, each key has one primary, which runs
-// one operation after the other, even with plain-transactions. Under other faults, the key needs default settings and a real node's recovery.
+// one operation after the other. Under other faults, the key needs writes at QUORUM and a real node's recovery.
 func (w *world) promisesOrder(key int) bool {
 	k := &w.plan.keys[key]
 	recovered := k.receipts && k.class == classText && !w.keys[key].lax && !w.plan.has(featureLazy)
@@ -16,11 +16,11 @@ func (w *world) promisesOrder(key int) bool {
 	return onePrimary || k.class == classStrict || recovered
 }
 
-// storedUnacknowledged reports whether a write with plain-transactions has missed its level. Its primary stores it first, so it may lie
+// storedUnacknowledged reports whether a write at another level than QUORUM, ALL or LINEAR has missed its level. Its primary stores it first, so it may lie
 // beneath the transactions of a node that went around that primary.
 func storedUnacknowledged(t touch) bool {
 	r := t.rec
-	return r.write && !r.byDefault() && len(r.runs) > 0 && (r.outcome != succeeded || r.covered)
+	return r.write && !r.byDefault() && len(r.runs) > 0 && (r.outcome != succeeded || r.renewed)
 }
 
 // checkLinear is I10. One order of all operations on a key must explain what each of them saw, and no operation may come before one that
@@ -235,7 +235,7 @@ func (l *linear) fits(m *model, s *seen) bool {
 // I42: a write runs at most once. Recovery, batches and new attempts may evaluate it many times, but the rows of only one evaluation reach
 // any store, and the client gets the reply of that evaluation. I1 and I35 add that an acknowledged write has run.
 //
-// A repeat or a renewal covers a first run that may be stored too. Then no run may be later than the run that the client was told of.
+// A renewal undoes the first run of a pop, which may be stored too. Then no run may be later than the run that the client was told of.
 
 // noteStored checks a stamp of the operation that a node has stored.
 func (r *record) noteStored(w *world, stamp object.Stamp) {
@@ -261,7 +261,7 @@ func (r *record) checkOnce(w *world) {
 		return
 	}
 	w.totals.once += b2u(len(r.evaluations) > 1)
-	if len(r.runs) > 1 && !r.covered {
+	if len(r.runs) > 1 && !r.renewed {
 		w.fail("I42 once", key, "the runs %v are stored: %v", r.runs, r)
 	}
 	if r.outcome != succeeded {
@@ -269,7 +269,7 @@ func (r *record) checkOnce(w *world) {
 	}
 	answered := r.results[0].stamp
 	for _, run := range r.runs {
-		if answered.Before(run) || run != answered && !r.covered {
+		if answered.Before(run) || run != answered && !r.renewed {
 			w.fail("I42 once", key, "the run %v is stored, but the reply is that of %v: %v", run, answered, r)
 		}
 	}

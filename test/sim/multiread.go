@@ -234,7 +234,7 @@ func (s *snapshot) readFully(indexes []int) error {
 	}
 	w.guests++
 	rec := w.invoke(w.plan.clients+w.guests, n, commands, whole.levels, len(commands) > 1 && !whole.shared, whole.timeout)
-	rec.locks, rec.shared, rec.transacts = true, len(commands) > 1 && whole.shared, whole.transacts
+	rec.locks, rec.shared = true, len(commands) > 1 && whole.shared
 	w.begin(n, rec, &client{w: w, guest: true, told: func(*record) {
 		if !s.ended && n.up {
 			s.task.wake(0)

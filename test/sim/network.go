@@ -59,7 +59,6 @@ func (w *world) send(from *node, e local.Envelope) {
 	to := w.nodeOf(e.To)
 	kind := e.Message.Kind()
 	w.totals.Messages[kind]++
-	from.trail.Sent(e.To, e.Message)
 	parties{w: w}.checkPurge(e.Message)
 	lost := w.burial.watch(w, from, e.Message) || w.vote.intercepts(from, to, e.Message)
 	if to == nil || to == from {
@@ -158,10 +157,6 @@ func (w *world) deliver(p parcel) {
 	if !p.to.guard.admits(&p) {
 		return
 	}
-	if p.to.lives[p.from] != p.life {
-		p.to.lives[p.from] = p.life
-		p.to.trail.PeerUp(p.from.id, p.to.Now())
-	}
 	if w.plan.frozen {
 		w.totals.Checks[checkFrozen]++
 		if frame, err := w.encoder.AppendFrame(w.frame[:0], m); err != nil || !bytes.Equal(frame, p.frame) {
@@ -205,7 +200,6 @@ func (n *node) receive(from *node, p int, m wire.Message) {
 		n.makeRoom()
 	}
 	arrival{from, n, p}.note(m)
-	n.trail.Hear(from.id, m)
 	accept, ok := m.(*wire.Accept)
 	n.voting = ok && accept.Decisive
 	taken := n.offer(p, func(f *dynamo.FastPath, part *dynamo.Partition) bool { return f.Receive(part, n.time(), from.id, m) })

@@ -31,7 +31,6 @@ type node struct {
 	inc      object.Incarnation
 	saved    saved
 	sickness sickView
-	promptAt Time // see forwards
 	lateness map[object.NodeID]lateness
 
 	place   ring.Node
@@ -54,9 +53,7 @@ type node struct {
 	clock       *hlc.Clock
 	poller      *poller
 	receipts    *receipt.Log
-	trail       *receipt.Trail
-	outbox      *outbox.Outbox   // nil in a run without readers
-	lives       map[*node]uint32 // of each peer, as the handshakes of this life have said
+	outbox      *outbox.Outbox // nil in a run without readers
 	parts       []*dynamo.Partition
 	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle
@@ -167,7 +164,6 @@ func (n *node) start() {
 		loseStock(n.store)
 	}
 	n.receipts = receipt.NewLog(n.clock.Read(), keepReceipts)
-	n.trail, n.lives = receipt.NewTrail(n.clock.Read()), map[*node]uint32{}
 	n.Pace = dynamo.Pace{}
 	n.parts, n.timers, n.durable, n.turns = n.parts[:0], nil, nil, turn.Queues{}
 	w.trace.line(w.now, n.index, onStart, [3]uint64{uint64(n.inc), uint64(n.ceiling), 0}, nil)

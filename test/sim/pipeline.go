@@ -17,7 +17,6 @@ type pipeline struct {
 	node       *node
 	life       uint32 // of the node
 	mode       order.Mode
-	transacts  bool // see record.transacts
 	replicas   int
 	alone      bool // the ring has one member
 	writesOnly bool // so that its stages get long
@@ -76,7 +75,6 @@ func (c *client) sendPipeline(n *node) bool {
 // drawOnGroup draws commands that may use a key several times.
 func (p *pipeline) drawOnGroup(g *group) {
 	t := p.client.groups
-	p.transacts = !g.linear()
 	for range t.r.between(2, maxPiped) {
 		p.add([2]quorum.Choice{g.level, g.level}, func() command { return t.draw(oneOf(t.r, g.keys...), false) })
 	}
@@ -85,7 +83,6 @@ func (p *pipeline) drawOnGroup(g *group) {
 // drawOnClientKeys draws commands at any levels. The checks of these keys allow an operation only one command on each key.
 func (p *pipeline) drawOnClientKeys() {
 	c, plan := p.client, p.client.w.plan
-	p.transacts = c.r.chance(0.2) == plan.has(featurePlain)
 	levels := c.drawLevels()
 	for _, key := range c.r.Perm(plan.common) {
 		if k := &plan.keys[key]; k.class > classHash || k.paged || len(p.commands) == maxPiped {
@@ -113,12 +110,11 @@ func (p *pipeline) describe(i int) order.Step {
 	s := order.Step{Write: !c.verb.reads(), Linear: c.level() == atLinear, Slot: key.slot, Commands: 1}
 	if calls := (speller{key: key}).spell(&c.command); c.scripted {
 		s.Reach = order.Unknown
-	} else if s.Write && corecmd.Overwrites(calls...) {
+	} else if s.Write && len(calls) == 1 && corecmd.Overwrites(calls[0]) {
 		s.Overwrite = calls[0].Name
 	}
 	s.Class = 1 + slices.IndexFunc(p.commands, func(o piped) bool { return o.levels == c.levels })
-	shared := route.Choose(route.Operation{Write: true, Level: c.level(), Compound: true},
-		route.Cluster{Standalone: p.alone, Replicas: p.replicas, PlainTransactions: !p.transacts})
+	shared := route.Choose(route.Operation{Write: true, Level: c.level(), Compound: true}, route.Cluster{Standalone: p.alone, Replicas: p.replicas})
 	s.MaySpan = shared.Path == route.Register && (key.group != 0 || w.plan.has(featureMixed))
 	return s
 }
@@ -176,7 +172,7 @@ func (p *pipeline) begin(stage []piped) {
 		levels = w.plan.levelsFor(commands, levels)
 	}
 	rec := w.invoke(p.client.index, p.node, commands, levels, false, w.plan.deadline)
-	rec.shared, rec.script, rec.transacts = p.sharing, !p.sharing && commands[0].scripted, p.transacts
+	rec.shared, rec.script = p.sharing, !p.sharing && commands[0].scripted
 	for i := range stage {
 		stage[i].ran = touch{rec, i}
 	}
@@ -234,7 +230,7 @@ func (p *pipeline) mayOverlap(run []piped) bool {
 // weak reports whether a command runs without transactions.
 func (p *pipeline) weak(c piped) bool {
 	level := c.level()
-	return level != atLinear && (!p.transacts || level.Sloppy || !level.Level.Majority(p.replicas))
+	return level != atLinear && (level.Sloppy || !level.Level.Majority(p.replicas))
 }
 
 // maySpan reports whether a command can join a transaction over several slots. The checks of the clients' keys allow that only in a mixed run.

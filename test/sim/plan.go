@@ -56,7 +56,7 @@ type keyPlan struct {
 
 	db uint8 // see plan.addKey
 
-	receipts bool // its plain SETs and pops leave receipts
+	receipts bool // its writes are recovered as on a real node
 	silent   bool // the change feed does not cover it
 }
 

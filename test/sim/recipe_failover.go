@@ -31,7 +31,7 @@ func (p *plan) stageFailovers(r rng, without FaultSet) {
 	p.limits.InFlight, p.limits.Speculate = 0, timing.Millisecond
 }
 
-// addRecoveredKeys adds the keys whose plain SETs and pops leave receipts.
+// addRecoveredKeys adds the keys whose writes are recovered as on a real node.
 func (p *plan) addRecoveredKeys() {
 	p.recovered = len(p.keys)
 	for i, class := range []class{classText, classText, classQueue} {
@@ -175,7 +175,6 @@ func (f *failover) write(n *node, commands ...command) {
 			levels[1] = oneOf(f.r, atOne, sloppily)
 		}
 		rec := w.invoke(c.index, n, commands, levels, false, w.plan.deadline)
-		rec.transacts = true
 		w.begin(n, rec, c)
 	}
 }
@@ -341,7 +340,6 @@ func (f *failover) plain(n *node, v verb) {
 func (f *failover) sendPlain(n *node, c *client, v verb) {
 	w := f.w
 	rec := w.invoke(c.index, n, []command{{verb: v, key: w.plan.recovered}}, [2]quorum.Choice{atQuorum, atQuorum}, false, w.plan.deadline)
-	rec.transacts = true
 	w.begin(n, rec, c)
 }
 

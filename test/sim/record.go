@@ -50,8 +50,7 @@ type record struct {
 	results  []result
 	reply    string // of a command on a strict key: see wordsOf
 
-	transacts bool                // the setting plain-transactions is off for it
-	covered   bool                // its recovery has made a repeat or a renewal
+	renewed   bool                // its recovery has made a renewal
 	decisions []recovery.Decision // of its recovery
 	batchKeys []object.KeyRef     // the keys of its latest batch over several slots
 
@@ -141,7 +140,7 @@ type keyHistory struct {
 	replicas  int         // when the run began
 	moved     bool        // its owners have changed since: levels by number promise nothing any more
 	relocated bool        // other nodes are its replicas than were once
-	lax       bool        // it has had a write below QUORUM, or with plain-transactions
+	lax       bool        // it has had a write below QUORUM
 	floors    []pair      // by how many replicas are known to hold it
 	edges     edges
 	replaced  map[uint64]overwritten // by token: when somebody who had seen it and wrote over it was first acknowledged at QUORUM or above
@@ -194,7 +193,6 @@ func (w *world) invoke(client int, n *node, commands []command, levels [2]quorum
 		invoked: w.now, timeout: timeout, replicas: w.fewest(), stamps: make([][]object.Stamp, len(commands)),
 		written: make([]object.Stamp, len(commands)), texts: make([][]string, len(commands)), ends: make([][]int64, len(commands)), gone: make([][]uint64, len(commands)),
 	}
-	rec.transacts = (rec.id%5 == 0) == w.plan.has(featurePlain)
 	for i := range commands {
 		c := &commands[i]
 		if k := &w.plan.keys[c.key]; k.class == classTally {

@@ -91,7 +91,7 @@ func (p *plan) groupOf(key int) *group {
 func (n *node) useRegister(opts *local.Options) {
 	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
 	n.spans.directory = home.Directory{}
-	opts.KeepReceipt, opts.Receipts, opts.LinkWrite = n.receipts.Keep, n.receipts, n.trail.Link
+	opts.KeepReceipt, opts.Receipts = n.receipts.Keep, n.receipts
 	if n.w.plan.has(featureBatches) {
 		opts.Batch = n.batchOf
 	}
@@ -263,7 +263,7 @@ func (t transactor) send(n *node, c *client, commands []command) {
 		levels[0] = atLinear // a read at QUORUM may see a lease end whose renewal is on its way
 	}
 	rec := w.invoke(c.index, n, commands, levels, script || len(commands) > 1 && t.r.chance(0.7), timeout)
-	rec.script, rec.transacts = script, !g.linear()
+	rec.script = script
 	w.begin(n, rec, c)
 }
 
@@ -375,7 +375,6 @@ func (f *finale) transact() bool {
 		commands = t.onAll(key)
 	}
 	rec := w.invoke(w.plan.clients, n, commands, [2]quorum.Choice{atLinear, g.level}, true, 5*second)
-	rec.transacts = true
 	w.begin(n, rec, &client{w: w, guest: true, told: told})
 	return true
 }

@@ -288,7 +288,6 @@ func (n *node) stepSlots(m *wire.MultiStep) (results []wire.SlotResult, seen []b
 	results = make([]wire.SlotResult, len(m.Steps))
 	for i := 0; i < len(results) && len(n.parts) > 0; i++ {
 		p, last := n.w.partitionOf(m.Steps[i].Slot), uint64(0)
-		n.trail.HearStep(uint16(p), m, i)
 		n.step(p, func(part *dynamo.Partition) {
 			part.StepSlot(n.time(), m, i, &results[i])
 			last = part.Applied()
@@ -342,7 +341,7 @@ func (t *task) coordinator() *home.Coordinator {
 
 // coordinate starts a client's operation on keys of several slots.
 func (c *client) coordinate(n *node, rec *record) {
-	rec.spans, rec.atomic = true, rec.write && rec.transacts
+	rec.spans, rec.atomic = true, rec.write
 	w, o := n.w, n.w.newOp(rec)
 	tx := span.Transaction{Op: o, Write: rec.write, ReadLevel: rec.levels[0], WriteLevel: rec.levels[1], SlotOf: o.SlotOf}
 	tx.Limits = w.drawSpanLimits(n.spans.random)
@@ -364,7 +363,7 @@ func (c *client) coordinate(n *node, rec *record) {
 // recoveredHomeOp implements request.Recoverable.
 type recoveredHomeOp struct {
 	*request.HomeOp
-	request.NoRepeat
+	request.NoRenewal
 }
 
 func (recoveredHomeOp) Abandoned() bool { return false }

@@ -232,7 +232,7 @@ func (s *spy) belongs(w *world, rec *record) {
 // checkRefused is I8. A pop that a renewal has undone may be in a row, and I26 checks that it has taken nothing.
 func (w *world) checkRefused(rec *record) {
 	w.totals.Checks[checkRefused]++
-	if rec.stored && (!rec.covered || rec.commands[0].verb != verbPop) {
+	if rec.stored && !rec.renewed {
 		w.fail("I8 refused", rec.commands[0].key, "answered that nothing was stored, but it is in a row: %v", rec)
 	}
 }

@@ -333,7 +333,6 @@ func (c *contest) send(n *node, cmd command, then func()) {
 	}
 	w.guests++
 	rec := w.invoke(w.plan.clients+w.guests, n, []command{cmd}, [2]quorum.Choice{atQuorum, atQuorum}, false, w.plan.deadline)
-	rec.transacts = true
 	w.begin(n, rec, &client{w: w, guest: true, told: func(*record) { then() }})
 }
 
@@ -378,10 +377,8 @@ func (c *contest) command(v verb, member int) command {
 // isStrict reports whether an operation is on a strict key.
 func (p *plan) isStrict(rec *record) bool { return p.keys[rec.commands[0].key].class == classStrict }
 
-// byDefault reports whether an operation runs as with default settings, at QUORUM or above.
+// byDefault reports whether an operation runs at the default level, or above.
 func (r *record) byDefault() bool {
 	level := r.levels[b2u(r.write)]
-	strong := level == atQuorum || level == atLinear || level == quorum.Choice{Level: quorum.All}
-	overwrites := len(r.commands) == 1 && !r.script && !r.commands[0].verb.dependent() || r.commands[0].verb == verbFlush
-	return strong && (r.transacts || overwrites || !r.write || level == atLinear)
+	return level == atQuorum || level == atLinear || level == quorum.Choice{Level: quorum.All}
 }

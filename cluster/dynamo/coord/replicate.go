@@ -88,7 +88,7 @@ func (co *Coordinator) Send(now timing.Time, op *inflight.Op, m *wire.Write, ski
 func completeWrite(op *inflight.Op, now timing.Time, en *local.Env, m *wire.Write) {
 	m.Receipt, m.Permitted = op.Req.Receipt(), en.Place.NeedsPermission(op.Req)
 	m.Frees = !op.Req.Exec.AddsData()
-	en.NoteOwnWrite(m)
+	en.KeepReceipt(m)
 	if op.Blind || en.Single {
 		return
 	}
@@ -96,14 +96,10 @@ func completeWrite(op *inflight.Op, now timing.Time, en *local.Env, m *wire.Writ
 	if weak && !op.Replicate.CountsShown {
 		m.Rows = en.Out.Removals.Without(m.Rows)
 	}
-	// Only pops and overwrites have receipts. An overwrite has its receipt only at QUORUM, and changes no list. A pop at QUORUM comes here
-	// only without Request.Atomic: from a Go program, or from a node that has just ceased to be standalone.
-	if m.Receipt != nil && (weak || slices.ContainsFunc(m.Rows, isListElement)) {
+	if m.Receipt != nil { // a plain write with a receipt is a pop
 		en.Out.WatchRemoval(now, m, op.Deadline()-now)
 	}
 }
-
-func isListElement(r wire.Row) bool { return len(r.Sub) > 0 && r.Sub[0] == object.SubListElement }
 
 // holders returns the nodes that replied with the rows that the answer shows, of all keys that are sent.
 func holders(op *inflight.Op, send []bool) inflight.NodeSet {

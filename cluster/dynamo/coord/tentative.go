@@ -70,7 +70,6 @@ func MakeTentative(m *wire.Write, en *local.Env, try request.Try, receipt *wire.
 	default:
 		m.Born = m.Stamp.HLC - 1
 	}
-	en.NoteOwnWrite(m)
 }
 
 // BeginOffer puts an operation into the phase Offering. waiting are the followers that were sent its write.
@@ -94,7 +93,7 @@ func TryOf(m *wire.Write) request.Try {
 // Decided returns the message that brings a tentative write to further replicas, once a follower has stored it.
 func Decided(offered *wire.Write) *wire.Write {
 	m := *offered
-	m.Born, m.Previous = 0, 0
+	m.Born = 0
 	m.Tell, m.Guarded = false, false
 	return &m
 }

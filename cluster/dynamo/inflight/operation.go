@@ -334,7 +334,7 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 		case f.Unsent, !op.Write:
 			e.Progress = request.NotStarted
 		case f.Origin.Node != 0:
-			e.Progress, e.Attempt = request.Forwarded, request.Attempt{Node: f.Tried[len(f.Tried)-1], Origin: f.Origin, After: f.Sent, Limit: f.Limit}
+			e.Progress, e.Attempt = request.Forwarded, request.Attempt{Origin: f.Origin, After: f.Sent, Limit: f.Limit}
 			if op.Req.InRegister() || f.Repeatable {
 				e.Attempt.Ring, e.Attempt.Repeatable = f.Ring, f.Repeatable
 			}
@@ -346,17 +346,17 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 		return &request.TimeoutError{Acks: op.acks(), Progress: request.NotStarted}
 	}
 	if op.Phase == Proposing {
-		a := request.Attempt{Node: stamp.Node, Origin: op.Req.Origin, After: stamp.HLC - 1, Limit: op.Last(), Ring: op.Forward.Ring, Repeatable: op.Forward.Repeatable}
+		a := request.Attempt{Origin: op.Req.Origin, After: stamp.HLC - 1, Ring: op.Forward.Ring, Repeatable: op.Forward.Repeatable}
 		return &request.TimeoutError{Acks: op.acks(), Progress: request.Proposed, Attempt: a}
 	}
 	if sent := op.Replicate.Sent; sent != nil && sent.Commit != nil {
 		return &request.TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
 	}
 	if try := op.Tentative.Try; try.Born != 0 {
-		a := request.Attempt{Node: stamp.Node, Origin: try.Origin, After: try.Born, Ring: op.Forward.Ring, Repeatable: try.Node != 0}
+		a := request.Attempt{Origin: try.Origin, After: try.Born, Ring: op.Forward.Ring, Repeatable: try.Node != 0}
 		return &request.TimeoutError{Acks: op.acks(), Progress: request.Proposed, Attempt: a}
 	}
-	return &request.TimeoutError{Acks: op.acks(), Progress: request.Stored, Attempt: request.Attempt{Node: stamp.Node, After: stamp.HLC - 1, Limit: op.Last()}}
+	return &request.TimeoutError{Acks: op.acks(), Progress: request.Stored}
 }
 
 // HasDeposit reports whether a hint for a replica is on its way to a fallback.

@@ -203,16 +203,6 @@ func (en *Env) Cluster() route.Cluster {
 	return route.Cluster{Replicas: en.Place.Least()}
 }
 
-// NoteOwnWrite passes a plain write that this node has just stamped to the driver. REQUIRES: the write is complete, and was not sent yet.
-func (en *Env) NoteOwnWrite(m *wire.Write) {
-	if en.Opts.LinkWrite != nil {
-		en.Opts.LinkWrite(m)
-	}
-	if m.ProvesReceipts() {
-		en.KeepReceipt(m)
-	}
-}
-
 // KeepReceipt passes a Write to the driver if it has receipts.
 func (en *Env) KeepReceipt(m *wire.Write) {
 	if (m.Receipt != nil || m.Commit != nil) && en.Opts.KeepReceipt != nil {

@@ -113,8 +113,6 @@ type Options struct {
 	Sickness func(object.NodeID) sickness.State
 	// Overdue reports whether a node is silent at present, while other nodes answer. It may be wrong at any time. nil: none is.
 	Overdue func(object.NodeID) bool
-	// Forwards is nil if a forwarded write always gets half of its timeout to begin.
-	Forwards Forwards
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, timing.Work)
 	// AuditChanged is called within a step that may change a settled AuditStatus. It may be nil.
@@ -136,8 +134,6 @@ type Options struct {
 	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it
 	// receives, if wire.Write.ProvesReceipts.
 	KeepReceipt func(*wire.Write)
-	// LinkWrite may set Previous in each plain write that this node has stamped, before it is sent; nil: no write has Previous.
-	LinkWrite func(*wire.Write)
 	// TimeConfirmed reports whether a majority of the members has confirmed the time of Host.Now; nil: it always has.
 	TimeConfirmed func() bool
 	// WallMillis returns the machine's clock, which dates the empty partitions of a node that does not know the time yet. It may be nil.
@@ -267,12 +263,4 @@ func setDefault[T int | uint8 | timing.Time](limit *T, value T) {
 	if *limit <= 0 {
 		*limit = value
 	}
-}
-
-// Forwards knows whether the forwarded writes of a node reach their primaries promptly. No method may block.
-type Forwards interface {
-	// Prompt is false for a while after Expired.
-	Prompt() bool
-	// Expired reports that a write with the short limit has failed at its primary.
-	Expired()
 }

@@ -5,7 +5,7 @@
 // a link to the previous record of its partition. A search follows these links until it reaches records that are older than the write.
 //
 //	link   = offset u32 | the latest stamp in the buffer so far, hlc u64
-//	record = partition u16 | origin: node u64, incarnation u64, id u64 | primary u64 | first hlc u64 | last hlc u64 | length u32 | reply
+//	record = partition u16 | origin: node u64, incarnation u64, id u64 | primary u64 | last hlc u64 | length u32 | reply
 //
 // A receipt with a large reply is kept apart, and its record has no primary and no reply. So large replies do not move the horizon.
 //

@@ -2,7 +2,6 @@ package receipt
 
 import (
 	"encoding/binary"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,24 +13,17 @@ import (
 // Receipt says that a primary has stored a write.
 type Receipt struct {
 	Primary object.NodeID
-	// Last is the write's latest stamp. Rows of the primary with a stamp from First to Last are the write's own result. First is above Last
-	// if the write has travelled with later writes, so that no stamp proves this.
-	First, Last object.HLC
-	Reply       []byte
+	// Last is the write's latest stamp. For a write in a transaction, it is that of the whole batch.
+	Last  object.HLC
+	Reply []byte
 }
-
-// committed is the First of a write in a transaction's entry. The entry's stamps are those of a whole batch.
-const committed = object.HLC(math.MaxUint64)
-
-// Committed reports whether the write has run in a transaction, which is committed.
-func (r *Receipt) Committed() bool { return r.First == committed }
 
 // Name names a forwarded write in the whole ring.
 type Name [nameLen]byte
 
 const (
 	nameLen  = 2 + 3*8
-	fixedLen = 3*8 + 4 // of a receipt, without its reply
+	fixedLen = 2*8 + 4 // of a receipt, without its reply
 
 	// bufferBytes is the usual size from which a buffer is full, however recent its receipts are.
 	bufferBytes = 16 << 20
@@ -64,21 +56,20 @@ func (n *Name) Partition() uint16 { return binary.BigEndian.Uint16(n[:]) }
 // Append appends the bytes of a receipt.
 func (r *Receipt) Append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Primary))
-	dst = binary.BigEndian.AppendUint64(dst, uint64(r.First))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.Last))
 	return append(binary.BigEndian.AppendUint32(dst, uint32(len(r.Reply))), r.Reply...)
 }
 
 // Parse reads the receipt at the front of b, and returns what follows it. The reply points into b.
 func Parse(b []byte) (r Receipt, rest []byte, ok bool) {
-	if len(b) < fixedLen || uint64(binary.BigEndian.Uint32(b[24:])) > uint64(len(b)-fixedLen) {
+	if len(b) < fixedLen || uint64(binary.BigEndian.Uint32(b[16:])) > uint64(len(b)-fixedLen) {
 		return Receipt{}, nil, false
 	}
-	end := fixedLen + int(binary.BigEndian.Uint32(b[24:]))
+	end := fixedLen + int(binary.BigEndian.Uint32(b[16:]))
 	return Receipt{
 		Primary: object.NodeID(binary.BigEndian.Uint64(b)),
-		First:   object.HLC(binary.BigEndian.Uint64(b[8:])), Last: object.HLC(binary.BigEndian.Uint64(b[16:])),
-		Reply: b[fixedLen:end],
+		Last:    object.HLC(binary.BigEndian.Uint64(b[8:])),
+		Reply:   b[fixedLen:end],
 	}, b[end:], true
 }
 
@@ -117,17 +108,17 @@ func NewSizedLog(now object.HLC, keep time.Duration, bytes int) *Log {
 // Keep copies the receipts of a write into the log.
 func (l *Log) Keep(m *wire.Write) {
 	if m.Receipt != nil {
-		l.keep(m, m.Receipt, m.Stamp.HLC)
+		l.keep(m, m.Receipt)
 	}
 	if m.Commit != nil {
 		for i := range m.Commit.Receipts {
-			l.keep(m, &m.Commit.Receipts[i], committed)
+			l.keep(m, &m.Commit.Receipts[i])
 		}
 	}
 }
 
-func (l *Log) keep(m *wire.Write, of *wire.Receipt, first object.HLC) {
-	l.add(m.Partition, of.Origin, &Receipt{Primary: m.Stamp.Node, First: first, Last: m.Last, Reply: of.Reply})
+func (l *Log) keep(m *wire.Write, of *wire.Receipt) {
+	l.add(m.Partition, of.Origin, &Receipt{Primary: m.Stamp.Node, Last: m.Last, Reply: of.Reply})
 }
 
 func (l *Log) add(partition uint16, o wire.Origin, r *Receipt) {
@@ -145,7 +136,7 @@ func (l *Log) add(partition uint16, o wire.Origin, r *Receipt) {
 	}
 	if len(r.Reply) > largeReply {
 		l.large.add(NameOf(partition, o), r)
-		r = &Receipt{First: r.First, Last: r.Last}
+		r = &Receipt{Last: r.Last}
 	}
 	b.add(partition, o, r)
 }

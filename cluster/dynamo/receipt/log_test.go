@@ -2,6 +2,7 @@ package receipt
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 	"time"
 
@@ -23,7 +24,8 @@ func TestFind(t *testing.T) {
 	keep(l, 1, 200, []byte("first"))
 	keep(l, 2, 300, nil)
 	keep(l, 1, 400, []byte("stamped again"))
-	if r, v := find(l, 1, 199); v != Found || r.Primary != 3 || r.First != object.HLCOf(400) || r.Last != r.First+1 || string(r.Reply) != "stamped again" {
+	want := Receipt{Primary: 3, Last: object.HLCOf(400) + 1, Reply: []byte("stamped again")}
+	if r, v := find(l, 1, 199); v != Found || !reflect.DeepEqual(r, want) {
 		t.Errorf("%+v, %d", r, v)
 	}
 	if _, v := find(l, 3, 199); v != Absent {
@@ -74,25 +76,6 @@ func TestFindInAllChunks(t *testing.T) {
 	for id := range uint64(writes) {
 		if r, v := find(l, id, int64(id)); v != Found || !bytes.Equal(r.Reply, reply(id)) {
 			t.Fatalf("write %d: verdict %d, and %d bytes", id, v, len(r.Reply))
-		}
-	}
-}
-
-func TestReceiptClaimsNoStampOfAnotherWrite(t *testing.T) {
-	of := wire.Receipt{Origin: wire.Origin{Node: 1, ID: 1}}
-	for name, c := range map[string]struct {
-		write             wire.Write
-		claims, committed bool
-	}{
-		"several commands":    {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Receipt: &of}, claims: true},
-		"a member of a batch": {write: wire.Write{Stamp: object.Stamp{HLC: 10}, Commit: &wire.Commit{Receipts: []wire.Receipt{of}}}, committed: true},
-	} {
-		l := NewLog(0, time.Second)
-		c.write.Stamp.Node, c.write.Last = 3, 12
-		l.Keep(&c.write)
-		r, v := find(l, 1, 0)
-		if v != Found || r.Last != 12 || (r.First <= r.Last) != c.claims || r.Committed() != c.committed {
-			t.Errorf("%s: %+v, %d", name, r, v)
 		}
 	}
 }

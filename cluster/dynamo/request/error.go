@@ -49,7 +49,7 @@ var ErrReadMore = errors.New("dynamo: the operation reads more")
 type TimeoutError struct {
 	Acks     quorum.Count
 	Progress Progress
-	// Attempt is set where Progress is Stored, Forwarded or Proposed.
+	// Attempt is set where Progress is Forwarded or Proposed.
 	Attempt Attempt
 }
 

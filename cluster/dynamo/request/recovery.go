@@ -3,7 +3,6 @@ package request
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/dynamo/receipt"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -15,45 +14,22 @@ type Recoverable interface {
 	ForwardedOp
 	// Abandoned reports whether the client has gone.
 	Abandoned() bool
-	// WantsReceipt reports whether a forwarded write is to leave a receipt, because it is an overwrite or a pop. A transaction always does.
-	WantsReceipt() bool
-	// Pops reports whether the operation takes elements from lists or sorted sets, so that it is recovered by Renewal.
+	// Pops reports whether the operation takes elements from lists or sorted sets, and has a Renewal. Such a write leaves a receipt if it is
+	// forwarded, as a transaction does.
 	Pops() bool
 	// Renewal returns the write that saves the elements which a pop may have removed on a dead node. The pop has no stamp up to after.
-	// REQUIRES: it WantsReceipt and Pops.
+	// REQUIRES: it Pops.
 	Renewal(after object.HLC) ForwardedOp
-	// Repeat returns the second run of an overwrite that has no stamp up to after. first is the receipt of the first run, or nil.
-	// REQUIRES: it WantsReceipt and is no pop.
-	Repeat(after object.HLC, first *receipt.Receipt) Repeat
 }
 
-// Repeat is the second run of an overwrite. It does nothing if another write has come in between.
-type Repeat interface {
-	ForwardedOp
-	// Cover says that no earlier run has a stamp above limit. It comes before the first try.
-	Cover(limit object.HLC)
-	// Decided reports whether its reply is that of the overwrite.
-	Decided() bool
-	// Confirm decides an undecided repeat with the reply of the receipt.
-	Confirm()
-	// Excuse lets the next try pass over the writes that have left the latest try undecided. It returns false if that cannot help.
-	Excuse() bool
-}
-
-// NoRepeat is embedded by a Recoverable that needs neither a renewal nor a repeat, such as a transaction or a read.
-type NoRepeat struct{}
-
-// WantsReceipt implements Recoverable.
-func (NoRepeat) WantsReceipt() bool { return false }
+// NoRenewal is embedded by a Recoverable that is never a pop.
+type NoRenewal struct{}
 
 // Pops implements Recoverable.
-func (NoRepeat) Pops() bool { return false }
+func (NoRenewal) Pops() bool { return false }
 
 // Renewal implements Recoverable.
-func (NoRepeat) Renewal(object.HLC) ForwardedOp { return nil }
-
-// Repeat implements Recoverable.
-func (NoRepeat) Repeat(object.HLC, *receipt.Receipt) Repeat { return nil }
+func (NoRenewal) Renewal(object.HLC) ForwardedOp { return nil }
 
 // Progress is how far a write had got when it timed out. The driver decides from it whether the write may run again: see
 // docs/design/replication.md#recovery.
@@ -76,11 +52,9 @@ const (
 
 // Attempt describes a write that timed out.
 type Attempt struct {
-	// Node has stored the write, or is the node that it was forwarded to.
-	Node object.NodeID
 	// Origin names the receipt of a forwarded write.
 	Origin wire.Origin
-	// The first stamp of a forwarded write is above After, and not above Limit. A stored write has exactly the stamps above After and up to Limit.
+	// The first stamp of a forwarded write is above After, and not above Limit.
 	After, Limit object.HLC
 	// Ring is set if the write ran as a transaction. It is the ring of that time.
 	Ring *ring.Ring

@@ -137,7 +137,7 @@ func TestSendAllocatesNothing(t *testing.T) {
 // GETs on three nodes, and a burst shares one write.
 func BenchmarkSendAndDecode(b *testing.B) {
 	origin, ref := wire.Origin{Node: 1, Inc: 1, ID: 1}, object.KeyRef{Name: benchName}
-	own := wire.Write{Reason: wire.ReasonClient, Previous: 1, Rows: []wire.Row{{Ref: ref, Bytes: benchRow()}}}
+	own := wire.Write{Reason: wire.ReasonClient, Rows: []wire.Row{{Ref: ref, Bytes: benchRow()}}}
 	forwarded, ack := own, new(wire.WriteReply)
 	forwarded.Receipt = &wire.Receipt{Origin: origin, Reply: []byte("+OK")}
 	set := []wire.Message{

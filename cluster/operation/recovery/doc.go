@@ -12,9 +12,8 @@
 //	the try             the steps                                          the result
 //	stored nothing      Sleep, Rerun                                       that of the new try
 //	was a transaction   Resend, until a receipt answers                    committed once
+//	was a blind write   the same, at a majority                            stored once
 //	was a weak pop      Ask, Write a renewal; both again after the limit   delivered, or it has stored nothing
-//	was an overwrite    Ask, again after the limit; Write a repeat         done, unless the replicas cannot place it
-//	                    and Ask again if another write came in between     among the other writes
 //	was another write   none                                               TIMEOUT
 //
 // Invariant: Rerun comes only when no earlier try can take effect any more. So a transaction runs exactly once or not at all.

@@ -17,7 +17,6 @@ type Call struct {
 	Slot     object.Slot
 	Atomic   bool
 	Deadline timing.Time // of the first try
-	Epoch    ring.Epoch  // of the node's ring before the first try
 	Err      error
 }
 
@@ -29,8 +28,6 @@ type View struct {
 	Ring    func() *ring.Ring
 	// Alive is the failure detector, and is true for the node itself. Linked reports whether the link to a node works.
 	Alive, Linked func(object.NodeID) bool
-	// Overdue is local.Options.Overdue, and may be nil.
-	Overdue func(object.NodeID) bool
 }
 
 const (
@@ -81,19 +78,15 @@ func (m *Machine) Steps(yield func(*Step) bool) {
 // advance handles the call's present error. It returns false if the call's result is final.
 func (m *Machine) advance() bool {
 	timeout, _ := errors.AsType[*request.TimeoutError](m.call.Err)
-	switch op := m.call.Op; {
+	switch {
 	case m.retryable(m.call.Err):
 		return m.rerun()
 	case timeout == nil, timeout.Progress == request.Unknown:
 	case timeout.Attempt.Repeatable:
 		m.resend(timeout.Attempt)
 		return false
-	case timeout.Attempt.Ring != nil, !op.WantsReceipt(): // a transaction is no overwrite, and only its repeats find its outcome
-	case op.Pops():
+	case timeout.Attempt.Ring == nil && m.call.Op.Pops(): // only its repeats find the outcome of a transaction
 		return m.recoverPop(timeout)
-	default:
-		m.recoverOverwrite(timeout)
-		return false
 	}
 	m.note(NotRecoverable)
 	return false

@@ -17,7 +17,7 @@ import (
 
 // story is one recovery. The replicas are A, B and C, and A is the primary.
 type story struct {
-	op     string // "pop", "overwrite", or empty for any other operation
+	op     string // "pop", or empty for any other operation
 	first  string // how the first try has ended: see errorOf
 	others int    // nodes that are no replicas; each is called F
 	moves  bool   // the partition moves to a new node, N
@@ -29,10 +29,6 @@ type story struct {
 }
 
 func TestStories(t *testing.T) {
-	const (
-		overwritten = "B=absent C=found clock repeat=undecided "
-		passed      = "B=absent C=absent clock B=absent C=absent repeat=undecided "
-	)
 	for name, s := range map[string]story{
 		"a try that stored nothing runs again": {first: "unstarted", steps: "rerun=unstarted rerun", want: "own"},
 		"nothing runs for a client that left":  {first: "unstarted", gone: true, want: "refused"},
@@ -42,8 +38,9 @@ func TestStories(t *testing.T) {
 		},
 		"tries end at the deadline":       {first: "unstarted", steps: "rerun=slow", want: "refused"},
 		"an increment does not run again": {first: "stored", want: "unknown"},
+		"nor does a forwarded increment":  {first: "forwarded", want: "unknown"},
 
-		"a transaction without an id is no overwrite":  {op: "overwrite", first: "transaction", want: "unknown"},
+		"a transaction without an id gets no renewal":  {op: "pop", first: "transaction", want: "unknown"},
 		"a transaction is resent at once":              {first: "repeatable", steps: "resend", want: "own"},
 		"a repeat that stored nothing allows no rerun": {first: "repeatable", steps: "resend=unstarted resend=unavailable resend=repeatable resend", want: "own"},
 		"a refused repeat leaves the outcome open":     {first: "repeatable", down: "BC", steps: "resend=unavailable", want: "unknown"},
@@ -71,56 +68,8 @@ func TestStories(t *testing.T) {
 			steps: "C=absent B=absent renewal clock C=absent B=absent renewal C=found",
 		},
 		"a minority cannot call a pop absent": {op: "pop", first: "forwarded", down: "A", steps: "C=absent B=restarted", want: "unknown"},
-
-		"an overwrite that is stored here is repeated": {op: "overwrite", first: "stored", steps: "repeat", want: "own"},
-		"a repeat has the first reply": {
-			op: "overwrite", first: "forwarded", down: "A", steps: "B=absent C=found clock repeat=unstarted repeat", want: "receipt",
-		},
-		"a repeat waits for a silent primary": {
-			op: "overwrite", first: "forwarded", steps: "A=unknown A=unknown A=found B=found C=found clock repeat", want: "receipt",
-		},
-		"an absent overwrite is repeated after the limit": {
-			op: "overwrite", first: "forwarded", down: "A", steps: "B=absent C=absent clock B=absent C=absent repeat", want: "second",
-		},
-		"a clock below the limit allows no repeat": {
-			op: "overwrite", first: "forwarded", down: "A", steps: "B=absent C=absent clock=unknown", want: "unknown",
-		},
-		"a lost repeat is recovered too": {
-			op: "overwrite", first: "stored", down: "A", want: "own",
-			steps: "repeat=forwarded B=absent C=absent clock B=absent C=absent repeat",
-		},
-		"an acknowledged overwrite needs no repeat": {
-			op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=absent C=acked", want: "receipt",
-		},
-		"a committed overwrite needs no ack": {
-			op: "overwrite", first: "forwarded", down: "A", steps: "B=found C=committed clock repeat=undecided", want: "receipt",
-		},
-		"a commit does not count for a later repeat": {
-			op: "overwrite", first: "forwarded", down: "A", want: "unknown",
-			steps: "B=absent C=committed clock repeat=forwarded B=absent C=absent clock B=absent C=absent repeat=undecided",
-		},
-		"a receipt is no ack": {op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=found C=found", want: "unknown"},
-		"a primary that has come back may have lost its write": {
-			op: "overwrite", first: "forwarded", down: "A", steps: overwritten + "B=returned C=acked", want: "unknown",
-		},
-		"an ack does not count for a later repeat": {
-			op: "overwrite", first: "forwarded", down: "A", want: "unknown",
-			steps: "B=acked C=acked clock repeat=forwarded B=absent C=absent clock B=absent C=absent repeat=undecided",
-		},
-		"an unseen overwrite passes over other writes": {
-			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=absent repeat", want: "second",
-		},
-		"unvouched rows may have shown an overwrite": {
-			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=unvouched", want: "unknown",
-		},
-		"a late receipt may have shown an overwrite": {
-			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=found", want: "unknown",
-		},
-		"a restarted replica vouches for nothing": {
-			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=restarted", want: "unknown",
-		},
-		"an older replica vouches for nothing": {
-			op: "overwrite", first: "forwarded", down: "A", steps: passed + "B=absent C=older", want: "unknown",
+		"a clock below the limit allows no rerun": {
+			op: "pop", first: "forwarded", down: "A", steps: "C=absent B=absent renewal clock=unknown", want: "unknown",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -146,12 +95,12 @@ func TestStories(t *testing.T) {
 func TestAnswer(t *testing.T) {
 	question := make([]byte, len(receipt.Name{})+8)
 	for started, want := range map[object.HLC]receipt.Verdict{0: receipt.Absent, 1: receipt.Unknown} {
-		answer, err := Answer(receipt.NewLog(started, 0), receipt.NewTrail(started), question)
+		answer, err := Answer(receipt.NewLog(started, 0), question)
 		if err != nil || receipt.Verdict(answer[0]) != want {
 			t.Errorf("a node that started at %d answers %x, %v", started, answer, err)
 		}
 	}
-	_, err := Answer(receipt.NewLog(0, 0), receipt.NewTrail(0), question[1:])
+	_, err := Answer(receipt.NewLog(0, 0), question[1:])
 	if !errors.Is(err, errQuestion) {
 		t.Errorf("a short question: %v", err)
 	}
@@ -189,7 +138,7 @@ func newDriver(t *testing.T, s story) *driver {
 		d.ring, d.slot = movingRing(t, nodes)
 	}
 	alive := func(id object.NodeID) bool { return !strings.Contains(s.down, d.nameOf(id)) }
-	d.machine = New(Call{Op: d.op, Slot: object.Slot(d.slot), Epoch: d.ring.Epoch(), Err: d.errorOf(s.first)}, View{
+	d.machine = New(Call{Op: d.op, Slot: object.Slot(d.slot), Err: d.errorOf(s.first)}, View{
 		Timeout: 800 * timing.Millisecond, Alive: alive, Linked: alive,
 		Time:  func() timing.Time { return d.now },
 		Clock: func() object.HLC { return object.LastOf(int64(d.now / timing.Millisecond)) },
@@ -251,7 +200,7 @@ func (d *driver) do(s *Step) {
 		return
 	case s.Kind == Write:
 		name = s.Op.(*fakeOp).name
-	case s.Kind == AdvanceClock && s.Clock != receiptStamp+1 && (d.now <= limitMillis*timing.Millisecond || s.Clock <= object.LastOf(limitMillis)):
+	case s.Kind == AdvanceClock && (d.now <= limitMillis*timing.Millisecond || s.Clock <= object.LastOf(limitMillis)):
 		d.t.Errorf("the limit has not passed: the time is %v and the clock %v", d.now, s.Clock)
 	}
 	if len(d.script) == 0 {
@@ -268,31 +217,19 @@ func (d *driver) do(s *Step) {
 		d.now = s.Until
 	case "garbled":
 		s.Answer = s.Answer[:2]
-	case "undecided":
-		s.Op.TakeReply(nil)
 	}
 }
 
 func (d *driver) answerOf(result string) []byte {
-	primary, verdict, report := object.NodeID(d.ring.Lookup(0)[0]), receipt.Absent, new(receipt.TrailReport)
-	kept := receipt.Receipt{Primary: primary, Last: receiptStamp, Reply: []byte("receipt")}
+	verdict := receipt.Absent
 	switch result {
-	case "committed":
-		log := receipt.NewLog(0, 0)
-		log.Keep(&wire.Write{Stamp: object.Stamp{Node: primary}, Last: kept.Last, Commit: &wire.Commit{Receipts: []wire.Receipt{{Reply: kept.Reply}}}})
-		kept, verdict = log.Find(receipt.Name{}, 0)
-	case "found", "acked":
-		verdict, report.Acked = receipt.Found, result == "acked"
+	case "found":
+		verdict = receipt.Found
 	case "restarted", "unknown":
 		verdict = receipt.Unknown
-	case "unvouched":
-		report.Unvouched = []object.NodeID{primary}
-	case "returned":
-		report.Returned = []object.NodeID{primary}
-	case "older":
-		report = nil
 	}
-	return report.Append(kept.Append([]byte{byte(verdict)}))
+	kept := receipt.Receipt{Primary: object.NodeID(d.ring.Lookup(0)[0]), Last: receiptStamp, Reply: []byte("receipt")}
+	return kept.Append([]byte{byte(verdict)})
 }
 
 func (d *driver) result() string {
@@ -310,28 +247,11 @@ func (d *driver) result() string {
 type fakeOp struct {
 	request.ForwardedOp
 	name, reply string
-	planned     string // the reply of a repeat that is decided
 	gone        bool
 }
 
 func (o *fakeOp) AppendReply(dst []byte) []byte          { return append(dst, o.reply...) }
 func (o *fakeOp) TakeReply(reply []byte)                 { o.reply = string(reply) }
 func (o *fakeOp) Abandoned() bool                        { return o.gone }
-func (o *fakeOp) WantsReceipt() bool                     { return o.name != "" }
 func (o *fakeOp) Pops() bool                             { return o.name == "pop" }
-func (o *fakeOp) Decided() bool                          { return o.reply != "" }
-func (o *fakeOp) Cover(object.HLC)                       {}
-func (o *fakeOp) Confirm()                               { o.reply = o.planned }
 func (o *fakeOp) Renewal(object.HLC) request.ForwardedOp { return &fakeOp{name: "renewal"} }
-
-func (o *fakeOp) Excuse() bool {
-	o.reply = o.planned
-	return true
-}
-
-func (o *fakeOp) Repeat(_ object.HLC, first *receipt.Receipt) request.Repeat {
-	if first == nil {
-		return &fakeOp{name: "repeat", reply: "second", planned: "second"}
-	}
-	return &fakeOp{name: "repeat", reply: string(first.Reply), planned: string(first.Reply)}
-}

@@ -60,6 +60,17 @@ func (m *Machine) renew(a request.Attempt, end timing.Time) (receipt.Receipt, re
 	return receipt.Receipt{}, receipt.Unknown
 }
 
+// write runs a renewal, and runs it again after transient failures. It reports whether the renewal has succeeded.
+func (m *Machine) write(op request.ForwardedOp, end timing.Time) bool {
+	for inTime := true; inTime; inTime = m.backOff(end) {
+		err := m.do(Step{Kind: Write, Op: op, Until: end}).Err
+		if !m.retryable(err) {
+			return err == nil
+		}
+	}
+	return false
+}
+
 // findPop is find for a pop. If the replicas lack the receipt, it also asks the fallbacks that may have stood in for them. A fallback
 // passes the removal on as a hint, which has no receipt, and no renewal can save the element after that.
 func (m *Machine) findPop(a request.Attempt, end timing.Time) (receipt.Receipt, receipt.Verdict) {

@@ -16,14 +16,14 @@ import (
 // The bytes of an Ask step:
 //
 //	question = receipt.Name | after hlc u64
-//	answer   = receipt.Verdict u8 | receipt.Receipt | receipt.TrailReport ?
+//	answer   = receipt.Verdict u8 | receipt.Receipt
 
 var errQuestion = errors.New("recovery: malformed question for a receipt")
 
-// Answer answers the question of an Ask step from a node's receipts and its trail.
+// Answer answers the question of an Ask step from a node's receipts.
 //
 // REQUIRES: the node's clock has observed the asker's clock. So after a question that follows the limit, the write cannot start here.
-func Answer(log *receipt.Log, t *receipt.Trail, question []byte) ([]byte, error) {
+func Answer(log *receipt.Log, question []byte) ([]byte, error) {
 	var name receipt.Name
 	if len(question) != len(name)+8 {
 		return nil, errQuestion
@@ -31,16 +31,13 @@ func Answer(log *receipt.Log, t *receipt.Trail, question []byte) ([]byte, error)
 	copy(name[:], question)
 	after := object.HLC(binary.BigEndian.Uint64(question[len(name):]))
 	found, verdict := log.Find(name, after)
-	report := t.Report(name.Partition(), after, object.Stamp{HLC: found.Last, Node: found.Primary})
-	return report.Append(found.Append([]byte{byte(verdict)})), nil
+	return found.Append([]byte{byte(verdict)}), nil
 }
 
 // answer is what one node knows of a write.
 type answer struct {
-	node    object.NodeID
 	verdict receipt.Verdict
 	receipt receipt.Receipt
-	report  *receipt.TrailReport // nil if the node has none
 }
 
 // ask asks one node for the receipt of a write. The verdict is Unknown if the node has not answered.
@@ -51,11 +48,11 @@ func (m *Machine) ask(id ring.NodeID, p ring.Partition, a request.Attempt) (_ an
 	if s.Err != nil || len(s.Answer) == 0 {
 		return answer{}, false
 	}
-	found, rest, ok := receipt.Parse(s.Answer[1:])
+	found, _, ok := receipt.Parse(s.Answer[1:])
 	if !ok {
 		return answer{}, false
 	}
-	return answer{node: s.Node, verdict: receipt.Verdict(s.Answer[0]), receipt: found, report: receipt.ParseTrailReport(rest)}, true
+	return answer{verdict: receipt.Verdict(s.Answer[0]), receipt: found}, true
 }
 
 // mayAnswer reports whether a node is worth asking. A node that is held down still answers, and may be the only replica that has not

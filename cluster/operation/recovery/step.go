@@ -61,15 +61,6 @@ const (
 	PopFound
 	PopRenewed
 	PopUnknown
-	OverwriteStored
-	OverwriteFound
-	OverwriteAbsent
-	OverwriteUnknown
-	OverwriteAcked
-	OverwriteUnseen
-	Repeated
-	RepeatLost
-	RepeatFailed
 
 	// Decisions is the number of decisions.
 	Decisions = iota
@@ -78,28 +69,19 @@ const (
 // String describes the decision.
 func (d Decision) String() string {
 	return [Decisions]string{
-		RanAgain:         "ran again",
-		ReplicasBack:     "replicas are back",
-		OutOfTime:        "out of time",
-		ClientGone:       "client has gone",
-		NotRecoverable:   "not recoverable",
-		WaitedForLimit:   "waited for the limit",
-		AskedAgain:       "asked again",
-		Resent:           "resent",
-		ResendFailed:     "resend failed",
-		PopStored:        "pop stored here",
-		PopAtFallback:    "pop at a fallback",
-		PopFound:         "pop found",
-		PopRenewed:       "pop renewed",
-		PopUnknown:       "pop unknown",
-		OverwriteStored:  "overwrite stored here",
-		OverwriteFound:   "overwrite found",
-		OverwriteAbsent:  "overwrite absent",
-		OverwriteUnknown: "overwrite unknown",
-		OverwriteAcked:   "overwrite acknowledged",
-		OverwriteUnseen:  "overwrite unseen",
-		Repeated:         "repeated",
-		RepeatLost:       "repeat lost",
-		RepeatFailed:     "repeat failed",
+		RanAgain:       "ran again",
+		ReplicasBack:   "replicas are back",
+		OutOfTime:      "out of time",
+		ClientGone:     "client has gone",
+		NotRecoverable: "not recoverable",
+		WaitedForLimit: "waited for the limit",
+		AskedAgain:     "asked again",
+		Resent:         "resent",
+		ResendFailed:   "resend failed",
+		PopStored:      "pop stored here",
+		PopAtFallback:  "pop at a fallback",
+		PopFound:       "pop found",
+		PopRenewed:     "pop renewed",
+		PopUnknown:     "pop unknown",
 	}[d]
 }

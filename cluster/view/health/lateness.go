@@ -31,8 +31,6 @@ const (
 	tolerance = 3
 	// A peer stays late for firstHold. Each relapse within relapseWithin of the end doubles that, up to longestHold.
 	firstHold, longestHold, relapseWithin = 250 * timing.Millisecond, 8000 * timing.Millisecond, 2000 * timing.Millisecond
-	// delayedFor is how long Prompt stays false.
-	delayedFor = 10_000 * timing.Millisecond
 	// The node's own lag is forgotten in lagLasts, and the silences of a peer in gapsLast. A jittery link is slow only now and then.
 	lagLasts, gapsLast = 1000 * timing.Millisecond, 10_000 * timing.Millisecond
 	// idleAfter is how long after its last reply a peer's delays still say something about the network.
@@ -61,14 +59,11 @@ type Lateness struct {
 	peers    atomic.Pointer[map[object.NodeID]*peer] // replaced, never changed
 	late     atomic.Pointer[[]verdict]               // likewise; nil: no peer is late
 	verdicts atomic.Uint64
-	expired  atomic.Bool // since the latest tick
-	delayed  atomic.Bool // see Prompt
 
 	mu       sync.Mutex
 	all      []*peer
 	needed   timing.Time // when the latest tick asked for the next; 0: it did not
 	lag      peak        // of these ticks
-	promptAt timing.Time // when delayed ends
 	forgetAt timing.Time // when forgetLocked is due
 }
 
@@ -187,12 +182,6 @@ func (d *Lateness) Overdue(id object.NodeID) bool {
 	return late != nil && slices.Contains(*late, verdict{id, true})
 }
 
-// Prompt reports whether forwarded writes may have the short limit. It is false for a while after any such write has missed its limit.
-func (d *Lateness) Prompt() bool { return !d.delayed.Load() && !d.expired.Load() }
-
-// Expired records that a forwarded write with the short limit has failed at its primary.
-func (d *Lateness) Expired() { d.expired.Store(true) }
-
 // Verdicts returns how often a peer has become overdue.
 func (d *Lateness) Verdicts() uint64 { return d.verdicts.Load() }
 
@@ -212,12 +201,6 @@ func (d *Lateness) judge(now timing.Time) (overdue []object.NodeID) {
 		d.lag.add(now-d.needed, now)
 	}
 	d.needed = 0
-	if d.expired.Load() {
-		d.promptAt = now + delayedFor
-		d.delayed.Store(true) // first, so that Prompt is never true in between
-		d.expired.Store(false)
-	}
-	d.delayed.Store(now < d.promptAt)
 	if now >= d.forgetAt {
 		d.forgetAt = now + gapsLast
 		d.forgetLocked(now)

@@ -1,9 +1,6 @@
 package health
 
 import (
-	"runtime"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
@@ -145,17 +142,6 @@ func TestRequestsWithoutRepliesLetTheTickerRest(t *testing.T) {
 	}
 }
 
-func TestExpiredForwardEndsShortLimitsForAWhile(t *testing.T) {
-	w := newWorld()
-	w.Expired()
-	at := w.Prompt()
-	w.pass(delayedFor / 2)
-	during := w.Prompt()
-	if w.pass(delayedFor); at || during || !w.Prompt() {
-		t.Errorf("prompt: %t at once, %t meanwhile, %t afterwards", at, during, w.Prompt())
-	}
-}
-
 // TestJitter: links that stall by turns cause a verdict only until the detector has seen both stall.
 func TestJitter(t *testing.T) {
 	w := newWorld()
@@ -188,28 +174,5 @@ func TestFormerMemberIsForgotten(t *testing.T) {
 	w.pass(3*gapsLast, 1, 2)
 	if peers := *w.peers.Load(); len(w.all) != 2 || len(peers) != 2 || peers[former] != nil {
 		t.Errorf("%d peers are visited, of %v", len(w.all), peers)
-	}
-}
-
-func TestExpiryDuringATickCounts(t *testing.T) {
-	for round := range 100 {
-		w := newWorld()
-		var ticker sync.WaitGroup
-		var ticking, stop atomic.Bool
-		ticker.Go(func() {
-			for !stop.Load() {
-				w.Tick(w.now)
-				ticking.Store(true)
-			}
-		})
-		for !ticking.Load() {
-			runtime.Gosched()
-		}
-		w.Expired()
-		stop.Store(true)
-		ticker.Wait()
-		if w.Prompt() {
-			t.Fatalf("round %d: the expiry was lost", round)
-		}
 	}
 }

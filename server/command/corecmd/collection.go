@@ -43,11 +43,6 @@ type namedElements struct {
 	one      [1]object.ElementRef
 }
 
-// Traits implements Op.
-func (*namedElements) Traits() command.Traits {
-	return command.Traits{Overwrites: command.OverwritesElements}
-}
-
 type evalElements func(o *namedElements, in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value
 
 // onElements returns an operation on the elements that have these names.

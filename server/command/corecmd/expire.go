@@ -42,11 +42,6 @@ type expire struct {
 	options expireOption
 }
 
-// Traits implements Op.
-func (o *expire) Traits() command.Traits {
-	return command.Traits{Overwrites: command.OverwritesExpiry, Until: &o.until}
-}
-
 func expiring(name string, form command.DeadlineForm) command.Parser {
 	return func(args [][]byte, db uint8) (command.Op, resp.Value) {
 		options, err := parseExpireOptions(args[3:])
@@ -145,11 +140,8 @@ func timeLeft(form command.DeadlineForm) command.EvalKey {
 	}
 }
 
-// persist is PERSIST. It has a type of its own so that Repeat can recognize it.
+// persist is PERSIST.
 type persist struct{ *command.KeyOp }
-
-// Traits implements Op.
-func (persist) Traits() command.Traits { return command.Traits{Overwrites: command.OverwritesExpiry} }
 
 // Reads implements Op.
 func (o persist) Reads() object.ReadSet { return object.ReadSet{Keys: o.Keys[:], KeepsStrings: true} }

@@ -43,9 +43,6 @@ type keysOp struct {
 	heads   bool // see object.ReadSet.Heads
 }
 
-// Traits implements Op.
-func (*keysOp) Traits() command.Traits { return command.Traits{Overwrites: command.OverwritesKeys} }
-
 type evalKeys func(o *keysOp, v *object.View, m *object.Mutation) resp.Value
 
 func onlyKeys(eval evalKeys) command.Parser { return parseKeys(eval, false) }

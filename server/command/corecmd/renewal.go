@@ -34,8 +34,8 @@ type popEnd struct {
 	part  part
 }
 
-// NewRenewal returns the renewal for pops that were forwarded as one operation; nil if they take too many elements. REQUIRES: their recovery is
-// ByRenewal.
+// NewRenewal returns the renewal for pops that were forwarded as one operation; nil if they take too many elements. REQUIRES: Pops is true
+// for their commands.
 func NewRenewal(op command.Op, after object.HLC) *Renewal {
 	pops := []command.Op{op}
 	if t, ok := command.Inner(op).(*command.Multi); ok {

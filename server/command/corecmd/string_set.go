@@ -14,11 +14,6 @@ type plainSet struct {
 	value []byte
 }
 
-// Traits implements Op.
-func (*plainSet) Traits() command.Traits {
-	return command.Traits{Overwrites: command.OverwritesStrings}
-}
-
 // Reads implements Op.
 func (o *plainSet) Reads() object.ReadSet {
 	return object.ReadSet{Keys: o.Keys[:], Blind: true, Heads: true, Overwrites: allShort(o.value)}
@@ -36,11 +31,6 @@ type expiringSet struct {
 	value    []byte
 	deadline command.Deadline
 	command  string
-}
-
-// Traits implements Op.
-func (o *expiringSet) Traits() command.Traits {
-	return command.Traits{Overwrites: command.OverwritesStrings, Until: &o.deadline}
 }
 
 // Reads implements Op.
@@ -195,9 +185,6 @@ type mSet struct {
 	values  [][]byte // in step with keys
 	ifNoKey bool     // MSETNX: all or, when one of them exists, none
 }
-
-// Traits implements Op.
-func (*mSet) Traits() command.Traits { return command.Traits{Overwrites: command.OverwritesStrings} }
 
 func parseMSet(args [][]byte, db uint8) (command.Op, resp.Value) { return newMSet(args, db, "mset") }
 func parseMSetNX(args [][]byte, db uint8) (command.Op, resp.Value) {

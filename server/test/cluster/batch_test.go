@@ -16,7 +16,6 @@ import (
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/test/servertest"
 	"github.com/rondokv/rondo/test/testseed"
 )
@@ -175,18 +174,17 @@ func TestBatchesAreSerial(t *testing.T) {
 	})
 }
 
-func TestPlainTransactions(t *testing.T) {
+func TestOnlyAMajorityUsesTheRegister(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3)
-		r := w.Servers[0]
-		c := r.DialForward()
-		for i, plain := range []bool{true, false} {
-			r.Configure(func(s *server.Settings) { s.PlainTransactions = plain })
+		c := w.Servers[0].DialForward()
+		for i, level := range []string{"ONE", "QUORUM"} {
+			c.Want("OK", "CONSISTENCY", level)
 			c.Exec("INCR {k}a", "INCR {k}b")
 			c.Want("OK", "MSET", "{k}a", "1", "{k}b", "2")
 			c.Want(":2", "EVAL", "return redis.call('INCR', KEYS[1])", "1", "{k}a")
 			if commits, _ := countTransactions(w); commits != uint64(3*i) {
-				t.Errorf("plain %v: %d commits through the register", plain, commits)
+				t.Errorf("%s: %d commits through the register", level, commits)
 			}
 		}
 	})

@@ -276,12 +276,13 @@ func TestMessagesHaveTheirPlaceAmongEvents(t *testing.T) {
 // A write that uses only quorums is stored before it has met its level. A subscriber must not hear of it that early.
 func TestPlainWritePublishesAfterItsLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.PlainTransactions = true }).Settled()
+		w := servertest.NewCluster(t, 3, 3).Settled()
 		subscriber := w.Dial(0)
 		subscriber.Do("SUBSCRIBE", "news")
 		w.Lose.Store(new(func(_, _ object.NodeID, m peerwire.Message) bool { return isMessage[*peerwire.Write](m) }))
 		for i := range 2 {
 			c := w.Dial(i)
+			c.Want("OK", "CONSISTENCY", "QUORUM/SLOPPY")
 			c.WantPrefix("-TIMEOUT", "EVAL", "redis.call('incr',KEYS[1]) redis.call('publish','news','early')", "1", w.TagAt(0))
 			c.Do("PUBLISH", "news", "end")
 			if got := nextPayloads(subscriber, 1); got != "end" {

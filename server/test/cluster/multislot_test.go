@@ -185,9 +185,9 @@ func TestWhatRunsBySlot(t *testing.T) {
 		const writes, reads = "MSET a 1 b 1|DEL a b|UNLINK a b", "MGET a b|EXISTS a b|TOUCH a b"
 		r := servertest.NewCluster(t, 3, 3, linearRules).Servers[0]
 		for _, c := range []struct {
-			level, lines             string
-			bySetting, plain, atPort bool
-			spans                    int
+			level, lines      string
+			bySetting, atPort bool
+			spans             int
 		}{
 			{level: "QUORUM", lines: multi, spans: 1},
 			{level: "TWO", lines: multi, spans: 1},
@@ -196,8 +196,7 @@ func TestWhatRunsBySlot(t *testing.T) {
 			{level: "READ ONE", lines: multi, spans: 1},
 			{level: "READ ONE", lines: "MULTI|GET a|GET b|EXEC"},
 			{level: "QUORUM", lines: multi, bySetting: true},
-			{level: "QUORUM", lines: multi, plain: true},
-			{level: "LINEAR", lines: multi, bySetting: true, plain: true, spans: 1},
+			{level: "LINEAR", lines: multi, bySetting: true, spans: 1},
 			{level: "ONE", lines: multi, bySetting: true, atPort: true, spans: 1},
 			{level: "ONE", lines: "WATCH a|" + multi, bySetting: true, spans: 1},
 			{level: "ONE", lines: "MULTI|SET a 1|RENAME a b|EXEC", bySetting: true, spans: 1},
@@ -208,7 +207,6 @@ func TestWhatRunsBySlot(t *testing.T) {
 			{level: "QUORUM", lines: read, bySetting: true},
 			{level: "QUORUM", lines: writes, spans: 3},
 			{level: "QUORUM", lines: writes, bySetting: true},
-			{level: "QUORUM", lines: writes, plain: true},
 			{level: "QUORUM/SLOPPY", lines: writes},
 			{level: "ONE", lines: writes},
 			{level: "ALL", lines: writes + "|" + reads, spans: 3}, // the reads are snapshots
@@ -223,7 +221,7 @@ func TestWhatRunsBySlot(t *testing.T) {
 			{level: "LINEAR", lines: "RPUSH l 1|BLPOP none l 0", spans: 1},
 			{level: "QUORUM", lines: "BLMOVE none l LEFT LEFT 0.01"},
 		} {
-			r.Configure(func(s *server.Settings) { s.MultiBySlot, s.PlainTransactions = c.bySetting, c.plain })
+			r.Configure(func(s *server.Settings) { s.MultiBySlot = c.bySetting })
 			client := r.DialForward()
 			if c.atPort {
 				client = r.DialCluster()

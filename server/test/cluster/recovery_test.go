@@ -119,47 +119,6 @@ func (f *failover) returns() {
 	f.UpdateTopology(3)
 }
 
-// withoutRegister sets plain-transactions on all nodes.
-func withoutRegister(w *servertest.Cluster) {
-	for _, r := range w.Servers {
-		r.Configure(func(s *server.Settings) { s.PlainTransactions = true })
-	}
-}
-
-func TestPopOutlivesThePrimaryWithPlainTransactions(t *testing.T) {
-	eachDeath(t, func(_ *testing.T, f *failover, d death) {
-		withoutRegister(f.Cluster)
-		f.c.Want(":3", "AT", "ALL", "RPUSH", "k", "a", "b", "c")
-		f.dies(d, nil, "BLPOP k 0")
-		f.c.Next(`["k" "a"]`)
-		f.returns()
-		f.c.Want(`["b" "c"]`, "AT", "ALL", "LRANGE", "k", "0", "-1")
-	})
-}
-
-func TestPlainTransactionsLeavePopsInTheRegister(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		w := servertest.NewCluster(t, 3, 3)
-		withoutRegister(w)
-		c, tag := w.Servers[0].DialForward(), w.TagAt(0)
-		for commands, want := range map[string]bool{
-			"RPUSH @l a; INCR @n":                     false,
-			"RPOPLPUSH @l @m":                         true,
-			"INCR @n; LPOP @l":                        true,
-			"MULTI; LPOP @l; EXEC":                    true,
-			"EVAL " + incrDeclared + " 1 @n; LPOP @l": true,
-		} {
-			c.Do("RPUSH", tag+"l", "a")
-			before, _ := countTransactions(w)
-			c.Pipelined(strings.ReplaceAll(commands, "@", tag))
-			if after, _ := countTransactions(w); after > before != want {
-				t.Errorf("%s: %d commits", commands, after-before)
-			}
-		}
-	})
-}
-
 func TestWeakPopOutlivesThePrimary(t *testing.T) {
 	eachDeath(t, func(_ *testing.T, f *failover, d death) {
 		f.c.Want("OK", "CONSISTENCY", "ONE")
@@ -203,7 +162,6 @@ func TestPopOnADeadDiskTakesNothing(t *testing.T) {
 // Each reply is that of a single run, and the first run does not come back with the dead node.
 func TestOverwritesOutliveThePrimary(t *testing.T) {
 	eachDeath(t, func(_ *testing.T, f *failover, d death) {
-		withoutRegister(f.Cluster)
 		f.c.Want(":2", "AT", "ALL", "HSET", "k", "old", "1", "stays", "1")
 		f.dies(d, nil, "MULTI", "HSET k new 1", "HDEL k old none", "ZADD {k}z 1 a", "EXEC")
 		for _, reply := range []string{"OK", "QUEUED", "QUEUED", "QUEUED", "[:1 :1 :1]"} {
@@ -217,18 +175,9 @@ func TestOverwritesOutliveThePrimary(t *testing.T) {
 
 // RQ's worker sends these for each job, and exits at an error reply.
 func TestExpiriesOutliveThePrimary(t *testing.T) {
-	for _, c := range []struct {
-		write, left string
-		plain       bool
-	}{
-		{"EXPIREAT k 5000000000", ":5000000000", false}, {"PERSIST k", ":-1", false},
-		{"EXPIREAT k 5000000000", ":5000000000", true}, {"PERSIST k", ":-1", true},
-	} {
-		t.Run(fmt.Sprint(c.write, ", plain ", c.plain), func(t *testing.T) {
+	for _, c := range []struct{ write, left string }{{"EXPIREAT k 5000000000", ":5000000000"}, {"PERSIST k", ":-1"}} {
+		t.Run(c.write, func(t *testing.T) {
 			eachDeath(t, func(_ *testing.T, f *failover, d death) {
-				if c.plain {
-					withoutRegister(f.Cluster)
-				}
 				f.c.Want(":1", "AT", "ALL", "HSET", "k", "f", "v")
 				f.c.Want(":1", "AT", "ALL", "EXPIRE", "k", "1000")
 				f.dies(d, nil, c.write)
@@ -242,12 +191,12 @@ func TestExpiriesOutliveThePrimary(t *testing.T) {
 	}
 }
 
-func TestWritesThatKeepTheirTimeout(t *testing.T) {
+func TestWeakWritesKeepTheirTimeout(t *testing.T) {
 	t.Parallel()
-	for _, write := range []string{"INCR k", "SET k 1 NX", "RPUSH k a"} {
+	for _, write := range []string{"INCR k", "SET k 1 NX", "RPUSH k a", "HSET k f v"} {
 		servertest.RunVirtual(t, write, func(t *testing.T) {
 			f := newFailover(t, 1)
-			withoutRegister(f.Cluster)
+			f.c.Want("OK", "CONSISTENCY", "ONE")
 			f.dies(deaths[0], nil, write)
 			f.c.Next("-TIMEOUT unknown, acks 0 of 1")
 		})
@@ -257,11 +206,6 @@ func TestWritesThatKeepTheirTimeout(t *testing.T) {
 // Another client writes the key during the recovery. A write that a replica has got comes before that write, and any other write after it.
 func TestSharedOverwritesOutliveThePrimary(t *testing.T) {
 	t.Parallel()
-	t.Run("default", func(t *testing.T) { testSharedOverwrites(t, func(*servertest.Cluster) {}) })
-	t.Run("plain", func(t *testing.T) { testSharedOverwrites(t, withoutRegister) })
-}
-
-func testSharedOverwrites(t *testing.T, configure func(*servertest.Cluster)) {
 	type result struct{ reply, between, left string }
 	for i, c := range []struct {
 		fill, write, between, read string
@@ -279,7 +223,6 @@ func testSharedOverwrites(t *testing.T, configure func(*servertest.Cluster)) {
 			}
 			servertest.RunVirtual(t, c.write+" "+d.name, func(t *testing.T) {
 				f, want := newFailover(t, (i+j)%3), c.first
-				configure(f.Cluster)
 				if d.replicas == 0 {
 					want = c.second
 				}
@@ -303,20 +246,6 @@ func (f *failover) sendWithoutReceipts(words ...string) {
 	synctest.Wait()
 }
 
-// The receipt is lost, but a client of the primary sees the field and deletes it. A repeat would bring the field back.
-func TestSeenOverwriteIsNotRepeated(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		f := newFailover(t, 1)
-		withoutRegister(f.Cluster)
-		f.sendWithoutReceipts("HSET", "k", "f", "v")
-		f.Servers[f.primary].DialForward().Want(":1", "HDEL", "k", "f")
-		f.Kill(f.primary, 2)
-		f.c.Next("-TIMEOUT unknown, acks 0 of 1")
-		f.c.Want("nil", "HGET", "k", "f")
-	})
-}
-
 // Nobody sees a SET that no follower has, so it can run again.
 func TestUndecidedSetIsUnseen(t *testing.T) {
 	t.Parallel()
@@ -333,19 +262,30 @@ func TestUndecidedSetIsUnseen(t *testing.T) {
 // The primary loses the replies to a write and to its repeat, and is never found dead.
 func TestLostRepeatIsRecovered(t *testing.T) {
 	t.Parallel()
-	for _, plain := range []bool{false, true} {
-		servertest.RunVirtual(t, fmt.Sprint("plain ", plain), func(t *testing.T) {
-			f := newFailover(t, 1)
-			if plain {
-				withoutRegister(f.Cluster)
-			}
-			var replies atomic.Int32
-			lose := func(_, _ object.NodeID, m peerwire.Message) bool {
-				_, reply := m.(*peerwire.ForwardReply)
-				return reply && replies.Add(1) <= 2
-			}
-			f.Lose.Store(&lose)
-			f.c.Want(":1", "SADD", "k", "a")
+	synctest.Test(t, func(t *testing.T) {
+		f := newFailover(t, 1)
+		var replies atomic.Int32
+		lose := func(_, _ object.NodeID, m peerwire.Message) bool {
+			_, reply := m.(*peerwire.ForwardReply)
+			return reply && replies.Add(1) <= 2
+		}
+		f.Lose.Store(&lose)
+		f.c.Want(":1", "SADD", "k", "a")
+	})
+}
+
+// A SET is no tentative write with five replicas, and has no other recovery than that of a transaction.
+func TestSetOutlivesThePrimaryOfFiveReplicas(t *testing.T) {
+	t.Parallel()
+	for i, d := range []lastWords{beforeArrival, entryUnsent, {name: "after all replicas have the entry", is: isEntry, replicas: 2}} {
+		servertest.RunVirtual(t, d.name, func(t *testing.T) {
+			w := servertest.NewCluster(t, 6, 5)
+			f := failoverOf(w, "k", 2*i)
+			f.diesWith(d, nil, "SET k 1")
+			f.c.Next("OK")
+			f.c.Want(":2", "INCR", "k")
+			f.returns()
+			f.c.Want(`"2"`, "AT", "ALL", "GET", "k")
 		})
 	}
 }

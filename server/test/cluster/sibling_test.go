@@ -12,7 +12,6 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace/conflict"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
-	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/causal"
 	"github.com/rondokv/rondo/server/command"
@@ -337,19 +336,6 @@ func TestSiblingWritesAreNotRepeated(t *testing.T) {
 		f.c.Next(":1")
 		siblingsOf(f.c, cart, "[]")
 	})
-}
-
-// The first run of this DEL shows, and has left a value that its node did not have.
-func TestRepeatedDeleteKeepsASibling(t *testing.T) {
-	k := object.KeyState{KeepsSiblings: true}
-	k.Apply(&object.Change{PutSibling: true, Bytes: []byte("unseen")}, object.Stamp{HLC: 5, Node: 2, Inc: 1})
-	k.Apply(&object.Change{DropSiblings: true, HasContext: true, SetExpiry: true}, object.Stamp{HLC: 8, Node: 1, Inc: 1})
-	del, _ := corecmd.NewTable(command.DefaultLimits())["del"].Parse(bytes.Fields([]byte("del "+cart)), 0)
-	repeat := command.NewRepeat(del, command.FirstRun{After: 7, Primary: 1, First: 8, Last: 8, Reply: resp.Int(1)})
-	var m object.Mutation
-	if reply := repeat.Eval(&object.Input{}, &object.View{Keys: []object.KeyState{k}}, &m); !reply.IsError() || len(m.Changes) > 0 {
-		t.Errorf("the repeat answered %s, and made %d changes", servertest.Show(reply), len(m.Changes))
-	}
 }
 
 // The texts are those of a node from before these commands.
