@@ -8,24 +8,19 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/test/harness"
 )
-
-var rewrite = flag.Bool("rewrite", false, "make the archives in testdata again, with the builds in UPGRADE_OLD_BUILDS")
 
 // release is a commit that writes a store format.
 type release struct {
@@ -37,11 +32,11 @@ func releases() []release {
 	return []release{
 		{1, "933ea77"}, {2, "607398c"}, {3, "c0c2524"}, {4, "cb618e26"}, {5, "a5cd2778"}, {6, "a753ab6c"}, {7, "84e01ebe"},
 		{8, "010f5807"}, {9, "5d5230d2"}, {10, "981b82ce"}, {11, "41b0ddc7"}, {12, "f3f76b0d"}, {13, "8cd55516"},
-		{14, "6b5f5ffb"}, {15, "ba8e1206"},
+		{14, "6b5f5ffb"}, {15, "ba8e1206"}, {16, "67accb8a"},
 	}
 }
 
-// clusterReleases are the releases of which testdata has a cluster.
+// clusterReleases are the releases of which testdata has a cluster of makeCluster.
 func clusterReleases() []release {
 	return []release{release02(), release03(), release04(), release05(), release06(), release07()}
 }
@@ -53,6 +48,7 @@ func release05() release { return releases()[11] }
 func release06() release { return releases()[12] }
 func release07() release { return releases()[13] }
 func release08() release { return releases()[14] }
+func release09() release { return releases()[15] }
 
 func (r release) standalone() string { return fmt.Sprintf("format%d", r.format) }
 func (r release) cluster() string    { return "cluster-" + r.commit }
@@ -135,22 +131,6 @@ func (c *contents) save(t *testing.T, path string) {
 	harness.Must(t, cmp.Or(err, os.WriteFile(path, text, 0o600)))
 }
 
-func TestMakeFixtures(t *testing.T) {
-	if !*rewrite {
-		t.Skip("needs -rewrite: see testdata/README.md")
-	}
-	for _, r := range releases() {
-		t.Run(r.standalone(), func(t *testing.T) { makeStandalone(t, r) })
-	}
-	for _, r := range clusterReleases() {
-		t.Run(r.cluster(), func(t *testing.T) { makeCluster(t, r) })
-	}
-	for _, m := range manifests() {
-		t.Run(m.archive(), func(t *testing.T) { makeBackup(t, m) })
-	}
-	t.Run(rangeArchive, makeRange)
-}
-
 // writeAllKinds writes a small and a large key of each type that a release has.
 func writeAllKinds(t *testing.T, r release, c *redis.Client) (data contents) {
 	for _, k := range kinds() {
@@ -166,83 +146,4 @@ func writeAllKinds(t *testing.T, r release, c *redis.Client) (data contents) {
 		}
 	}
 	return data
-}
-
-// makeStandalone packs the directory of a node that was stopped, and the same directory after more writes and a kill.
-func makeStandalone(t *testing.T, r release) {
-	ctx, dir := t.Context(), t.TempDir()
-	node := harness.StartRondo(t, harness.Options{Binary: r.binary(t), Durability: "always"})
-	c := connect(t, node, 0)
-	data := writeAllKinds(t, r, c)
-	keep := func(name string, end func()) {
-		var err error
-		data.Keys, err = c.DBSize(ctx).Result()
-		harness.Must(t, err)
-		end()
-		harness.Must(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(node.Dir)))
-		data.save(t, filepath.Join(dir, name+".json"))
-	}
-	keep("stopped", node.Stop)
-	node.Start()
-	c = connect(t, node, 0)
-	harness.Eventually(t, harness.Patience, "keys are counted", func() error { return checkKeyspace(ctx, c, int(data.Keys)) })
-	harness.Must(t, data.fill(ctx, c, 10))
-	keep("killed", node.Kill)
-	pack(t, r.standalone(), dir)
-}
-
-// makeCluster packs the directories of three nodes. The third node was stopped first. It lacks writes of which the other nodes have
-// hints, and later writes without hints. The other nodes were killed, from format 8 on in the middle of transactions.
-func makeCluster(t *testing.T, r release) {
-	ctx, dir := t.Context(), t.TempDir()
-	const window = 2 * time.Second
-	flags := append(r.clusterFlags(), "--hints.window", window.String())
-	ring := harness.StartRing(t, 3, harness.Options{Binary: r.binary(t), Durability: "always", Flags: flags})
-	c := connect(t, ring.Nodes[0], 0)
-	harness.Must(t, c.FunctionLoad(ctx, "#!lua name=old\nredis.register_function('answer', function() return 42 end)").Err())
-	var data contents
-	for _, k := range kinds() {
-		if k.format <= r.format {
-			data.Ledgers = append(data.Ledgers, newLedger(k, "small"))
-		}
-	}
-	harness.Must(t, data.fill(ctx, c, 10))
-	ring.Nodes[2].Stop()
-	fill := func() (hints float64) {
-		<-time.After(2 * window) // the nodes notice the stop, or the window ends
-		harness.Must(t, data.fill(ctx, c, 10))
-		<-time.After(window / 2) // hints may follow the replies
-		for _, n := range ring.Nodes[:2] {
-			bytes, err := n.Metric("rondo_hint_bytes", "")
-			harness.Must(t, err)
-			hints += bytes
-		}
-		return hints
-	}
-	if hinted, later := fill(), fill(); hinted == 0 || later > hinted {
-		t.Fatalf("%v bytes of hints, and %v after the window", hinted, later)
-	}
-	var clients sync.WaitGroup
-	for i := 0; r.format >= 8 && i < 32; i++ {
-		a, c := &account{Name: fmt.Sprint(i)}, connect(t, ring.Nodes[i%2], 0)
-		data.Accounts = append(data.Accounts, a)
-		harness.Must(t, a.transfer(ctx, c, inMulti))
-	}
-	for i, a := range data.Accounts {
-		c := connect(t, ring.Nodes[i%2], 0)
-		clients.Go(func() {
-			for err := error(nil); err == nil; {
-				err = a.transfer(ctx, c, inMulti)
-			}
-		})
-	}
-	<-time.After(200 * time.Millisecond)
-	ring.Nodes[0].Kill()
-	ring.Nodes[1].Kill()
-	clients.Wait()
-	for i, n := range ring.Nodes {
-		harness.Must(t, os.CopyFS(filepath.Join(dir, fmt.Sprint("node", i+1)), os.DirFS(n.Dir)))
-	}
-	data.save(t, filepath.Join(dir, "contents.json"))
-	pack(t, r.cluster(), dir)
 }

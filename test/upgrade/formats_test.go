@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -24,6 +23,9 @@ func TestOldDirectories(t *testing.T) {
 		t.Run(r.standalone(), func(t *testing.T) {
 			t.Parallel()
 			dir := unpack(t, r.standalone())
+			if r.format >= release09().format && readStore(t, filepath.Join(dir, "killed")).deferred == 0 {
+				t.Error("the killed store has no deferred rows")
+			}
 			for _, name := range []string{"stopped", "killed"} {
 				t.Run(name, func(t *testing.T) { reopen(t, filepath.Join(dir, name)) })
 			}
@@ -52,7 +54,7 @@ func reopen(t *testing.T, dir string) {
 	verify()
 }
 
-// oldCluster runs on the directories of makeCluster.
+// oldCluster runs on the directories of makeCluster or makeEndedCluster.
 type oldCluster struct {
 	*harness.Ring // a node is nil until its first start
 	contents
@@ -62,12 +64,17 @@ type oldCluster struct {
 }
 
 func openCluster(t *testing.T, r release, flags ...string) *oldCluster {
-	dir := unpack(t, r.cluster())
+	return clusterIn(t, unpack(t, r.cluster()), append(r.clusterFlags(), flags...))
+}
+
+func clusterIn(t *testing.T, dir string, flags []string) *oldCluster {
 	return &oldCluster{
 		Ring: &harness.Ring{Nodes: make([]*harness.Node, 3)}, contents: loadContents(t, filepath.Join(dir, "contents.json")),
-		t: t, dir: dir, flags: append(r.clusterFlags(), flags...),
+		t: t, dir: dir, flags: flags,
 	}
 }
+
+func nodeDir(dir string, i int) string { return filepath.Join(dir, fmt.Sprint("node", i+1)) }
 
 // start starts the node with an index, or restarts it. An empty binary is this build.
 func (c *oldCluster) start(i int, binary string) *harness.Node {
@@ -80,7 +87,7 @@ func (c *oldCluster) start(i int, binary string) *harness.Node {
 		n.Start()
 		return n
 	}
-	o := harness.Options{Dir: filepath.Join(c.dir, fmt.Sprint("node", i+1)), Binary: binary, Flags: slices.Clone(c.flags)}
+	o := harness.Options{Dir: nodeDir(c.dir, i), Binary: binary, Flags: slices.Clone(c.flags)}
 	if other := slices.IndexFunc(c.Nodes, func(n *harness.Node) bool { return n != nil && n.Running() }); other >= 0 {
 		o.Flags = append(o.Flags, "--join", c.Nodes[other].Clients) // the ports have changed
 	}
@@ -117,10 +124,7 @@ func (c *oldCluster) verifyAndWrite(n *harness.Node) {
 
 // verifyOwnRows checks the keys of the ledgers in the store of a node whose peers are down.
 func verifyOwnRows(t *testing.T, n *harness.Node, ledgers []*ledger) error {
-	client := redis.NewClient(&redis.Options{Addr: n.Forward, Protocol: 2, OnConnect: func(ctx context.Context, conn *redis.Conn) error {
-		return conn.Do(ctx, "CONSISTENCY", "ONE").Err()
-	}})
-	return errors.Join((&records{Ledgers: ledgers}).verifyAll(t.Context(), client), client.Close())
+	return (&records{Ledgers: ledgers}).verifyAll(t.Context(), connectAt(t, n, "ONE"))
 }
 
 // A cluster that is stopped as a whole can skip releases. It finishes its open transactions, and brings a stale replica in sync.

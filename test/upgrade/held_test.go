@@ -17,6 +17,7 @@ import (
 
 const (
 	holdFlag     = "--upgrade.finish=manual"
+	acceptFlag   = "--upgrade.accept=0.10"
 	isUnfinished = "The upgrade is unfinished"
 	wasFinished  = "already finished"
 )

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,6 +37,7 @@ type ledger struct {
 type records struct {
 	Ledgers  []*ledger
 	Accounts []*account
+	Groups   []*keyGroup `json:",omitempty"`
 }
 
 func (r *records) verifyAll(ctx context.Context, c *redis.Client) (err error) {
@@ -44,6 +46,9 @@ func (r *records) verifyAll(ctx context.Context, c *redis.Client) (err error) {
 	}
 	for _, a := range r.Accounts {
 		err = errors.Join(err, a.verify(ctx, c))
+	}
+	for _, g := range r.Groups {
+		err = errors.Join(err, g.verify(ctx, c))
 	}
 	return err
 }
@@ -62,6 +67,9 @@ func between(before, after records) (r records) {
 	for i, a := range after.Accounts {
 		r.Accounts = append(r.Accounts, &account{Name: a.Name, Tried: a.Tried, Acknowledged: before.Accounts[i].Acknowledged})
 	}
+	for i, g := range after.Groups {
+		r.Groups = append(r.Groups, &keyGroup{Name: g.Name, Tried: g.Tried, Acknowledged: before.Groups[i].Acknowledged, Failed: slices.Clone(g.Failed)})
+	}
 	return r
 }
 
@@ -73,10 +81,23 @@ func (r *records) fill(ctx context.Context, c *redis.Client, count int) (err err
 	return err
 }
 
-// account is the only writer of two keys in different slots. Each transfer moves 1 from one key to the other.
+// account is the only writer of two keys, which are in different slots unless the name is a hash tag. Each transfer moves 1 from one key
+// to the other.
 type account struct {
 	Name                string
 	Tried, Acknowledged int
+}
+
+// newAccounts returns accounts of which every fourth has its keys in one slot.
+func newAccounts(count int) (accounts []*account) {
+	for i := range count {
+		name := fmt.Sprint(i)
+		if i%4 == 3 {
+			name = "{" + name + "}"
+		}
+		accounts = append(accounts, &account{Name: name})
+	}
+	return accounts
 }
 
 func (a *account) transfer(ctx context.Context, c *redis.Client, send sender) error {
@@ -97,6 +118,58 @@ func (a *account) verify(ctx context.Context, c *redis.Client) error {
 	}
 	if from, to := int(replies[0].(int64)), int(replies[1].(int64)); from != -to || to < a.Acknowledged || to > a.Tried {
 		return fmt.Errorf("%w: the balances are %d and %d after %+v", errWrong, from, to, *a)
+	}
+	return nil
+}
+
+// keyGroup is the only writer of some strings in different slots. Each MSET gives all of them the next version, which begins at 1.
+type keyGroup struct {
+	Name                string
+	Tried, Acknowledged int   // the latest such versions
+	Failed              []int `json:",omitempty"` // these versions may take effect at any time
+}
+
+const groupKeys = 8
+
+func newGroups(count int) (groups []*keyGroup) {
+	for i := range count {
+		groups = append(groups, &keyGroup{Name: fmt.Sprint("group:", i)})
+	}
+	return groups
+}
+
+func (g *keyGroup) keys() (keys []string) {
+	for i := range groupKeys {
+		keys = append(keys, fmt.Sprint(g.Name, ":", i))
+	}
+	return keys
+}
+
+func (g *keyGroup) overwrite(ctx context.Context, c *redis.Client) error {
+	g.Tried++
+	var pairs []any
+	for _, key := range g.keys() {
+		pairs = append(pairs, key, g.Tried)
+	}
+	if err := c.MSet(ctx, pairs...).Err(); err != nil {
+		g.Failed = append(g.Failed, g.Tried)
+		return fmt.Errorf("overwrite %s: %w", g.Name, err)
+	}
+	g.Acknowledged = g.Tried
+	return nil
+}
+
+// verify checks that all keys have the same version, and that no acknowledged version is lost.
+func (g *keyGroup) verify(ctx context.Context, c *redis.Client) error {
+	values, err := c.MGet(ctx, g.keys()...).Result()
+	if err != nil {
+		return fmt.Errorf("read %s: %w", g.Name, err)
+	}
+	version, _ := strconv.Atoi(fmt.Sprint(values[0])) // a missing key has version 0
+	torn := slices.ContainsFunc(values, func(v any) bool { return v != values[0] })
+	current := version >= g.Acknowledged && version <= g.Tried
+	if torn || !current && !slices.Contains(g.Failed, version) {
+		return fmt.Errorf("%w: the versions are %v after %+v", errWrong, values, *g)
 	}
 	return nil
 }
@@ -255,6 +328,11 @@ func plainly(ctx context.Context, c *redis.Client, commands []command) ([]any, e
 
 func inMulti(ctx context.Context, c *redis.Client, commands []command) ([]any, error) {
 	return pipelined(ctx, c.TxPipeline(), commands)
+}
+
+// inTwoSlots is inMulti with a further write in another slot, so the commands need two-phase commit. Its reply comes last.
+func inTwoSlots(ctx context.Context, c *redis.Client, commands []command) ([]any, error) {
+	return inMulti(ctx, c, append(slices.Clip(commands), command{"INCR", fmt.Sprint("beside:", rand.N(100))}))
 }
 
 func pipelined(ctx context.Context, p redis.Pipeliner, commands []command) (replies []any, err error) {

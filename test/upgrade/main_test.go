@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"testing"
@@ -32,6 +33,15 @@ func connect(t *testing.T, n *harness.Node, db int) *redis.Client {
 	return c
 }
 
+// connectAt returns a client whose connections have a consistency level.
+func connectAt(t *testing.T, n *harness.Node, level string) *redis.Client {
+	o := &redis.Options{Addr: n.Forward, Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute, PoolSize: 64}
+	o.OnConnect = func(ctx context.Context, conn *redis.Conn) error { return conn.Do(ctx, "CONSISTENCY", level).Err() }
+	c := redis.NewClient(o)
+	t.Cleanup(func() { _ = c.Close() }) // no command is in flight
+	return c
+}
+
 // The ends of the lines that a node logs when all members run 0.8, and when all members run this build.
 const (
 	allOnLastRelease = "feature_level=8"
@@ -48,6 +58,22 @@ func startLastRelease(t *testing.T, size int, flags ...string) *harness.Ring {
 		n.AwaitLog(allOnLastRelease)
 	}
 	return ring
+}
+
+func stopAll(ring *harness.Ring) {
+	for _, n := range ring.Running() {
+		n.Stop()
+	}
+}
+
+// killAll signals all nodes before it waits for any, so that no node outlives another for long.
+func killAll(nodes []*harness.Node) {
+	for _, n := range nodes {
+		n.Signal(os.Kill)
+	}
+	for _, n := range nodes {
+		<-n.Exited()
+	}
 }
 
 func awaitWhole(t *testing.T, ring *harness.Ring) {
