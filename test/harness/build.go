@@ -64,8 +64,8 @@ func complain(err error) int {
 	return 1
 }
 
-// LastCommit is release 0.8, the oldest release that can share a cluster with this build.
-const LastCommit = "ba8e1206"
+// LastCommit is release 0.9, the last release before this build.
+const LastCommit = "67accb8a"
 
 // LastRelease returns the path of the build of LastCommit, which is kept in bin/releases for the next run.
 func LastRelease(t testing.TB) string {
