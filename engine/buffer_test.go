@@ -212,45 +212,6 @@ func TestBufferKeepsFewLogs(t *testing.T) {
 	}
 }
 
-// TestAbsentKeysReadNoTable: a key that does not exist is found out in memory, also after a start, once the slots were looked through.
-func TestAbsentKeysReadNoTable(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	const keys = 300
-	reads := func(s *Store, from int) (n int64) {
-		s.cache.Clear()
-		before := s.Metrics().DiskReads
-		for i := from; i < from+keys; i++ {
-			if has(t, s, i) != (from == 0) {
-				t.Fatalf("row %d is wrong", i)
-			}
-		}
-		return s.Metrics().DiskReads - before
-	}
-	for _, start := range []string{"the first", "the next"} {
-		s := mustOpen(t, dir, small(Options{}))
-		if start == "the first" {
-			for i := range keys {
-				put(t, s, i, "x")
-			}
-		} else if n := reads(s, 1000); n != keys {
-			t.Errorf("%d keys were known to be absent before anybody looked", keys-n)
-		}
-		if err := s.Flush(); err != nil {
-			t.Fatal(err)
-		}
-		if n := reads(s, 0); n != keys {
-			t.Errorf("after %s start %d of %d rows were read from tables", start, n, keys)
-		}
-		if n := reads(s, 1000); start == "the first" && n > keys/20 { // some share their 16 bits with others
-			t.Errorf("after %s start %d of %d absent keys were looked for in tables", start, n, keys)
-		}
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // TestScanAfterFailure: a store that has failed gives Pebble no more rows. A scan that would miss them fails, each time.
 func TestScanAfterFailure(t *testing.T) {
 	s := mustOpen(t, "/d", small(Options{FS: vfs.NewMem(), SyncInterval: time.Hour}))
@@ -712,15 +673,7 @@ func (m *members) check(key []byte) {
 	}
 }
 
-// known reports whether it is known which members there are: a member that is not there is not looked for.
-func (m *members) known() bool {
-	m.t.Helper()
-	before := m.s.stats.diskReads.Load()
-	m.check(memberKey(99, 1))
-	return m.s.stats.diskReads.Load() == before
-}
-
-// TestElementRows compares reads with a map, while slots become known, are forgotten, and become known again.
+// TestElementRows compares reads with a map, across removals of whole sets and restarts.
 func TestElementRows(t *testing.T) {
 	t.Parallel()
 	m := &members{t: t, fs: vfs.NewMem(), has: map[string]bool{}}
@@ -737,9 +690,6 @@ func TestElementRows(t *testing.T) {
 			m.check(w.Key)
 		}
 	}
-	if !m.known() {
-		t.Error("nothing is known of a store that was made just now")
-	}
 	for range testseed.Size(150, 30) {
 		some()
 	}
@@ -753,25 +703,10 @@ func TestElementRows(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.open()
-		if m.known() {
-			t.Error("something is known right after a start")
-		}
 		m.all()
 		m.drop(round)
 		some()
 		m.all()
-	}
-	// Most of what was noted is gone: the slot gives its room back.
-	mustApply(t, m.s, object.Write{Key: []byte{object.SpaceData}, End: []byte{object.SpaceData + 1}})
-	if !m.known() {
-		t.Error("nothing is known of an emptied slot")
-	}
-	for n := range 40_000 {
-		m.apply(object.Write{Key: memberKey(50, n), Row: enginetest.Row("")})
-		m.apply(object.Write{Key: memberKey(50, n)})
-	}
-	if m.known() {
-		t.Errorf("the slot is still known after %d rows", len(m.has))
 	}
 	if err := m.s.Close(); err != nil {
 		t.Fatal(err)

@@ -169,9 +169,6 @@ func (t *newTable) Ingest() error {
 		return errTableRange
 	}
 	err := s.latch.Guard("ingest", func() error { return s.db.Ingest(context.Background(), []string{t.name}) })
-	for slot := layout.DataSlot(t.first); slot <= layout.DataSlot(t.last); slot++ {
-		s.buffer.MarkUnknown(slot)
-	}
 	s.points.Refresh()
 	poke(s.points.changed)
 	if err != nil {

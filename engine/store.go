@@ -156,9 +156,6 @@ func (s *Store) get(dst, key []byte) ([]byte, error) {
 
 // stored is get without regard to heads.
 func (s *Store) stored(dst, key []byte) ([]byte, error) {
-	if s.buffer.Elements.Lacks(key) {
-		return nil, nil
-	}
 	if s.caches(key) {
 		if row, ok := s.cache.Get(dst, key); ok {
 			return row, nil
@@ -553,7 +550,7 @@ func (w Warmer) source(key []byte) []byte {
 func (w Warmer) needsTables(key []byte) bool {
 	s, keys := w.Store, [][]byte{key}
 	switch {
-	case s.closed.Load(), !layout.FoundByKey(key) && !s.tiering.on(), s.buffer.Elements.Lacks(key):
+	case s.closed.Load(), !layout.FoundByKey(key) && !s.tiering.on():
 		return false
 	case s.cache != nil && s.cache.Prefetch(keys) == 0:
 		return false

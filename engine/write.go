@@ -186,11 +186,8 @@ func (s *Store) commitWrites(ws []object.Write, size int, steps stepFunc) (objec
 	for i := range ws {
 		if w := &ws[i]; w.End == nil {
 			s.note(w.Key, w.Row)
-		} else {
-			s.buffer.Elements.NoteRemoved(w.Key, w.End)
-			if s.cache != nil {
-				forgetRange(s.cache, w.Key, w.End)
-			}
+		} else if s.cache != nil {
+			forgetRange(s.cache, w.Key, w.End)
 		}
 	}
 	return c, nil
@@ -242,7 +239,6 @@ func (s *Store) note(key, row []byte) {
 	if object.IsSide(key) || object.InIndex(key) {
 		return // only scans read it, and they do not look here
 	}
-	s.buffer.Elements.Note(key, row)
 	switch owner, deferred := object.CutDeferredKey(key); {
 	case deferred && row != nil && s.cache != nil:
 		s.cache.Forget(owner)

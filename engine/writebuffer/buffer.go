@@ -39,9 +39,8 @@ type Env struct {
 // Buffer is the write buffer of a store. Its methods may be called concurrently, unless they say otherwise.
 type Buffer struct {
 	Env
-	Elements    *ElementFilter // the store keeps it in step with its writes
-	FlushWanted chan struct{}  // capacity 1: a stripe may be due
-	Stall       Stall          // changed under mu: writes have waited since the last flush
+	FlushWanted chan struct{} // capacity 1: a stripe may be due
+	Stall       Stall         // changed under mu: writes have waited since the last flush
 
 	seed maphash.Seed
 	size int // bytes of records at which writes wait
@@ -50,11 +49,7 @@ type Buffer struct {
 	parts   partList
 	sorters sorters
 
-	// Each slot's entries are under the mutex of its part:
-	known   [object.SlotCount]keyFilter
-	written slotSet // see Wrote
-
-	knownRoom atomic.Int64 // how many more keys the filters may have
+	written slotSet // see Wrote. Each slot's entry is under the mutex of its part
 
 	mu        sync.Mutex
 	room      sync.Cond // on mu: a generation is gone, or the answer of MayWait may have changed
@@ -71,8 +66,6 @@ type Buffer struct {
 type Options struct {
 	Bytes int // of records, at which writes wait
 	Parts int // rounded down to 1, 2, 4 or 8
-	// The filters take memory in proportion to the store's caches.
-	RowCacheBytes, BlockCacheBytes int64
 }
 
 // New returns an empty buffer. It must be freed.
@@ -82,8 +75,6 @@ func New(o Options) *Buffer {
 	w.sorters = newSorters(w.parts)
 	w.pool = rowbuffer.NewPool(o.Bytes, layout.DataStripes+(layout.Stripes-layout.DataStripes)*len(w.parts))
 	w.room.L = &w.mu
-	w.knownRoom.Store(int64(mostFilteredKeys(o.RowCacheBytes + o.BlockCacheBytes)))
-	w.Elements = newElementFilter(w.hash, o.RowCacheBytes)
 	return w
 }
 
@@ -142,7 +133,6 @@ func (w *Buffer) addPending(rest *pebble.Batch, entries [][]byte, ws []object.Wr
 func (w *Buffer) removeLocked(lo, hi []byte) {
 	first, last, _ := layout.Chains(lo, hi)
 	w.parts.eachStripe(first, last, func(chain int) { w.writableLocked(chain).removeRange(lo, hi) })
-	w.emptiedLocked(lo, hi)
 	w.written.addRange(lo, hi)
 }
 
@@ -166,7 +156,7 @@ func (w *Buffer) addTo(rows *rowbuffer.Rows, slot int, key, row []byte) []byte {
 	if layout.IsSideEntry(key) {
 		return rows.AddUnindexed(slot%layout.StripeSlots, key, row)
 	}
-	return rows.Add(slot%layout.StripeSlots, upper(w.hash(key)), key, row)
+	return rows.Add(slot%layout.StripeSlots, w.hash(key), key, row)
 }
 
 // writableLocked returns the stripe of a chain, with a generation that takes writes.
@@ -178,18 +168,16 @@ func (w *Buffer) writableLocked(chain int) *stripe {
 	return t
 }
 
-// hash returns the hash of a key. Its upper half is for the index of a generation, its lower one for keyFilter.
-func (w *Buffer) hash(key []byte) uint64 { return maphash.Bytes(w.seed, key) }
+// hash returns the hash of a key for the index of a generation.
+func (w *Buffer) hash(key []byte) uint32 { return uint32(maphash.Bytes(w.seed, key)) }
 
-func upper(hash uint64) uint32 { return uint32(hash >> 32) }
-
-// Get appends the last write of a row to dst. A key that Pebble does not have either is Removed. It does not find side entries.
+// Get appends the last write of a row to dst. It does not find side entries.
 func (w *Buffer) Get(dst, key []byte) ([]byte, rowbuffer.Found) {
 	hash := w.hash(key)
 	p := w.parts.of(layout.ChainOf(key))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	row, found := w.answerLocked(p, hash, key)
+	row, found := p.findLocked(hash, key)
 	if found != rowbuffer.Set {
 		return nil, found
 	}
@@ -202,24 +190,15 @@ func (w *Buffer) Has(key []byte) rowbuffer.Found {
 	p := w.parts.of(layout.ChainOf(key))
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, found := w.answerLocked(p, hash, key)
+	_, found := p.findLocked(hash, key)
 	return found
-}
-
-// answerLocked is findLocked with what is known of Pebble's keys.
-func (w *Buffer) answerLocked(p *part, hash uint64, key []byte) ([]byte, rowbuffer.Found) {
-	row, found := p.findLocked(hash, key)
-	if found == rowbuffer.Unknown && layout.IsKeyRow(key) && w.known[layout.ChainOf(key)].lacks(hash) {
-		found = rowbuffer.Removed
-	}
-	return row, found
 }
 
 // Unknown clears the bits in which of the keys that Get would answer.
 func (w *Buffer) Unknown(keys [][]byte, which uint32) uint32 {
 	w.parts.visit(keys, bitSet(which), func(p *part, own bitSet) {
 		for i := range own.all {
-			if _, found := w.answerLocked(p, w.hash(keys[i]), keys[i]); found != rowbuffer.Unknown {
+			if _, found := p.findLocked(w.hash(keys[i]), keys[i]); found != rowbuffer.Unknown {
 				which &^= 1 << i
 			}
 		}
@@ -229,19 +208,12 @@ func (w *Buffer) Unknown(keys [][]byte, which uint32) uint32 {
 
 // Prefetch says that Get will soon be called for the keys that have a bit in which.
 func (w *Buffer) Prefetch(keys [][]byte, which uint32) {
-	var hashes [32]uint64
 	w.parts.visit(keys, bitSet(which), func(p *part, own bitSet) {
 		for i := range own.all {
-			slot := layout.ChainOf(keys[i])
-			hashes[i] = w.hash(keys[i])
-			prefetch.Of(&w.known[slot])
-			for _, g := range p.stripes[slot/layout.StripeSlots].gens {
-				g.rows.Prefetch(upper(hashes[i]))
+			hash := w.hash(keys[i])
+			for _, g := range p.stripes[layout.ChainOf(keys[i])/layout.StripeSlots].gens {
+				g.rows.Prefetch(hash)
 			}
-		}
-		for i := range own.all {
-			known := w.known[layout.ChainOf(keys[i])].keys
-			prefetch.Front(known[guess(known, hashes[i]):])
 		}
 	})
 }
@@ -346,10 +318,10 @@ type part struct {
 }
 
 // findLocked returns the last write of a row. The row is valid while the mutex is held.
-func (p *part) findLocked(hash uint64, key []byte) ([]byte, rowbuffer.Found) {
+func (p *part) findLocked(hash uint32, key []byte) ([]byte, rowbuffer.Found) {
 	gens := p.stripes[layout.ChainOf(key)/layout.StripeSlots].gens
 	for i := len(gens) - 1; i >= 0; i-- {
-		if row, found := gens[i].rows.Find(upper(hash), key); found != rowbuffer.Unknown {
+		if row, found := gens[i].rows.Find(hash, key); found != rowbuffer.Unknown {
 			return row, found
 		}
 	}

@@ -9,7 +9,7 @@
 //	flush.go       which stripes are due, and how they get into tables
 //	replay.go      fills the buffer from the logs
 //	registers.go   the separate buffer of register rows
-//	filter.go      hashes of the stored rows, so that a read of an absent row needs no table
+//	logfilter.go   keeps the sorted rows out of Pebble's log, which has them already
 //
 // The public package rowbuffer is the data structure below this package: one hash table of records, without a lock and without I/O.
 // A Buffer has one rowbuffer.Rows for each generation of each stripe, and adds the locks, the log, the sorting and the flushes.

@@ -255,7 +255,7 @@ func (d *drainer) sortAll(chains []generationChain) (done int) {
 		}
 		d.add(c)
 		if i+1 == len(chains) || chains[i+1].slot != c.slot {
-			if d.slot(c.slot); (d.b == nil || d.b.Empty()) && d.err == nil {
+			if d.slot(); (d.b == nil || d.b.Empty()) && d.err == nil {
 				done = i + 1
 			}
 		}
@@ -278,9 +278,8 @@ func (d *drainer) add(c generationChain) {
 }
 
 // slot adds the last write of each key to the batch.
-func (d *drainer) slot(slot int) {
+func (d *drainer) slot() {
 	d.sort()
-	d.note(slot)
 	for _, o := range d.order {
 		if d.b == nil {
 			d.b = d.w.DB.NewBatchWithSize(d.size)
@@ -328,27 +327,6 @@ func (d *drainer) sort() {
 	})
 	d.order = slices.CompactFunc(d.order, func(a, b sortedRow) bool {
 		return a.begins == b.begins && bytes.Equal(d.rows[a.row].key, d.rows[b.row].key)
-	})
-}
-
-// note adds the keys of key rows to the filter of their slot. It drops the deletions of keys that Pebble does not have.
-func (d *drainer) note(slot int) {
-	w := d.w
-	p := w.parts.of(slot)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	d.order = slices.DeleteFunc(d.order, func(o sortedRow) bool {
-		r := &d.rows[o.row]
-		if !layout.IsKeyRow(r.key) {
-			return false
-		}
-		k, hash := w.known[slot], w.hash(r.key)
-		if r.row == nil {
-			return k.lacks(hash)
-		}
-		k.add(hash)
-		w.setKnownLocked(slot, k)
-		return false
 	})
 }
 
