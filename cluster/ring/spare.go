@@ -16,14 +16,19 @@ func (s spared) has(id NodeID) bool {
 //
 // Dead members are spared only by a plan that adds nodes. A plan that sets a limit on peers spares no full member, because it would then
 // record the limit without meeting it.
+//
+// A leaving member is never spared. It gets partitions only if the plan lets it join again, and that join must not end with nothing.
 func (s *staging) spared(o PlanOptions) (x spared) {
 	grows := !slices.ContainsFunc(s.changes, func(c Change) bool { return c.Kind != Join })
 	limits := s.peers != 0 && s.peers != s.from.Peers
 	for _, m := range s.from.Members {
+		if m.Leaving {
+			continue
+		}
 		if grows && !o.Alive(m.ID) {
 			x.dead = append(x.dead, m.ID)
 		}
-		if !limits && !m.Leaving && slices.Contains(o.Full, m.ID) {
+		if !limits && slices.Contains(o.Full, m.ID) {
 			x.full = append(x.full, m.ID)
 		}
 	}

@@ -37,6 +37,27 @@ func TestJoinRelievesFullNodes(t *testing.T) {
 	}
 }
 
+// A node that joins again after an abort gets its share, also if it is dead or full. The conductor then refuses the plan.
+func TestJoiningNodeIsNotSpared(t *testing.T) {
+	ms := nodes(1, 8, 0)
+	again := ms[6].ID
+	states := map[string]PlanOptions{"dead": {Alive: func(id NodeID) bool { return id != again }}, "full": {Full: []NodeID{again}}}
+	for _, peers := range []int{0, 4} {
+		aborted, err := propose(t, foundedWithPeers(t, ms[:6], peers), PlanOptions{}, joins(ms[6])...).Next.Abort()
+		if err != nil {
+			t.Fatal(err)
+		}
+		changes := joins(ms[6:]...)
+		want := propose(t, aborted, PlanOptions{}, changes...).Nodes
+		for state, o := range states {
+			p := propose(t, aborted, o, changes...)
+			if !slices.Contains(p.Next.Receivers(), again) || !slices.Equal(p.Nodes, want) {
+				t.Errorf("%d peers, node %d is %s: %+v, want %+v", peers, again, state, p.Nodes[6], want[6])
+			}
+		}
+	}
+}
+
 // A full member gets a partition only if the members with space and the old owners cannot form its list.
 func TestPlansSpareFullNodes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

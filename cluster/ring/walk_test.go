@@ -82,8 +82,8 @@ func common(a, b []uint16) (n int) {
 	return n
 }
 
-// follows returns an error if next must not follow d.
-func follows(d, next *Document) error {
+// follows returns an error if next must not follow d. spares says that the plan of d spares a dead member.
+func follows(d, next *Document, spares bool) error {
 	b, err := next.Encode()
 	if err != nil {
 		return err
@@ -136,14 +136,15 @@ func follows(d, next *Document) error {
 			return errors.New("long lists")
 		}
 		if d.Stage == Reading {
-			return wellPlaced(next)
+			return wellPlaced(next, spares)
 		}
 	}
 	return nil
 }
 
 // wellPlaced checks that a finished plan leaves a table like one of Build: quotas, racks and first positions.
-func wellPlaced(d *Document) error {
+// checkSpared has the rule that replaces the quotas in a plan that spares a member.
+func wellPlaced(d *Document, spares bool) error {
 	lists := make([][]NodeID, len(d.Lists))
 	for p := range lists {
 		lists[p] = d.ids(d.Lists[p])
@@ -152,7 +153,7 @@ func wellPlaced(d *Document) error {
 	if err != nil {
 		return err
 	}
-	if len(d.Circles) > 0 { // their quotas are not exact: see checkLimited
+	if spares || len(d.Circles) > 0 { // the quotas of circles are not exact: see checkLimited
 		_, wrong := faults(r, d.options())
 		return errors.Join(wrong...)
 	}
@@ -167,10 +168,13 @@ func reads(d *Document, lists [2][]NodeID) []NodeID {
 }
 
 type walk struct {
+	seed  uint64
 	r     *rand.Rand
 	d     *Document
 	known map[NodeID]Known
 	id    NodeID // the last node that joined
+
+	sparing *PlanNote // the last plan that spared a dead member
 
 	moves, bound int // sums over the plans without circles
 }
@@ -179,7 +183,8 @@ type walk struct {
 func (w *walk) step(t *testing.T) (next *Document, what string) {
 	switch w.r.IntN(12) {
 	case 0, 1:
-		p, err := w.d.Propose(w.changes(), PlanOptions{AcceptLoss: w.r.IntN(4) == 0, Alive: func(id NodeID) bool { return w.known[id].Alive }})
+		changes := w.changes()
+		p, err := w.d.Propose(changes, PlanOptions{AcceptLoss: w.r.IntN(4) == 0, Alive: func(id NodeID) bool { return w.known[id].Alive }})
 		if err != nil {
 			for _, e := range []error{ErrPlanned, ErrChange, ErrUnknown, ErrLast, ErrLoss, ErrNothing} {
 				if errors.Is(err, e) {
@@ -193,6 +198,10 @@ func (w *walk) step(t *testing.T) (next *Document, what string) {
 		}
 		if p.Moves < p.Bound {
 			t.Fatalf("%d moves, bound %d", p.Moves, p.Bound)
+		}
+		if w.checkSpared(t, changes, p.Next) {
+			w.sparing = p.Next.Plan
+			return p.Next, "spared"
 		}
 		return p.Next, "planned"
 	case 2:
@@ -227,6 +236,45 @@ func (w *walk) step(t *testing.T) (next *Document, what string) {
 		return next, "next"
 	}
 	return nil, ""
+}
+
+// checkSpared compares a plan of joins with the plan for the same joins while all members are alive, which must be well placed. A partition
+// may have other owners only if that plan copies it to a dead member that stays. It reports whether any partition has other owners.
+func (w *walk) checkSpared(t *testing.T, changes []Change, next *Document) (spares bool) {
+	if slices.ContainsFunc(changes, func(c Change) bool { return c.Kind != Join }) {
+		return false
+	}
+	got, want := outcome(next), outcome(propose(t, w.d, PlanOptions{}, changes...).Next)
+	if len(got.Circles) > 0 { // dead members also change the choice of circles: see TestJoinCopiesNothingToADeadNode
+		return false
+	}
+	if err := wellPlaced(want, false); err != nil {
+		t.Fatalf("seed %d, epoch %d, with all members alive: %v", w.seed, w.d.Epoch, err)
+	}
+	for p := range got.Lists {
+		was, is, even := w.d.ids(w.d.Lists[p]), got.ids(got.Lists[p]), want.ids(want.Lists[p])
+		if !slices.ContainsFunc(is, func(id NodeID) bool { return !slices.Contains(even, id) }) {
+			continue
+		}
+		burdened := func(id NodeID) bool {
+			m := w.d.Member(id)
+			stays := m != nil && !m.Leaving
+			return stays && !w.known[id].Alive && !slices.Contains(was, id)
+		}
+		if !slices.ContainsFunc(even, burdened) || slices.ContainsFunc(is, burdened) {
+			t.Fatalf("seed %d, epoch %d: partition %d moves from %v to %v, and to %v with all members alive", w.seed, w.d.Epoch, p, was, is, even)
+		}
+		spares = true
+	}
+	return spares
+}
+
+// outcome returns the document with its plan carried out.
+func outcome(d *Document) *Document {
+	if d.Plan == nil {
+		return d
+	}
+	return d.finished()
 }
 
 func (w *walk) changes() (cs []Change) {
@@ -289,10 +337,11 @@ func (w *walk) learn() {
 func TestAnyWalk(t *testing.T) {
 	seen := map[string]int{}
 	epochs, most, moves, bound := 0, 0, 0, 0
-	for seed := range testseed.Range(testseed.Size(400, 80)) {
+	rare := []uint64{340, 938} // a dead node joins again; a join spares a dead member and misses the quotas
+	for _, seed := range slices.AppendSeq(rare, testseed.Range(testseed.Size(400, 80))) {
 		r := rand.New(rand.NewPCG(seed, 11))
 		first := nodes(1, 1+r.IntN(5), r.IntN(4))
-		w := &walk{r: r, d: founded(t, first, 1+r.IntN(4), 1024<<r.IntN(5)), known: map[NodeID]Known{}, id: NodeID(len(first))}
+		w := &walk{r: r, d: founded(t, first, 1+r.IntN(4), 1024<<r.IntN(5)), known: map[NodeID]Known{}, id: NodeID(len(first)), seed: seed}
 		for range 120 {
 			w.learn()
 			next, what := w.step(t)
@@ -300,7 +349,7 @@ func TestAnyWalk(t *testing.T) {
 			if next == nil {
 				continue
 			}
-			if err := follows(w.d, next); err != nil {
+			if err := follows(w.d, next, w.d.Plan == w.sparing); err != nil {
 				t.Fatalf("seed %d, epoch %d (%v), %s to %v: %v", seed, w.d.Epoch, w.d.Stage, what, next.Stage, err)
 			}
 			w.d = next
@@ -316,6 +365,9 @@ func TestAnyWalk(t *testing.T) {
 		if seen[what] < testseed.Size(5, 1) {
 			t.Errorf("%q came about %d times: the test asks too little", what, seen[what])
 		}
+	}
+	if seen["spared"] == 0 {
+		t.Error("no plan has spared a dead member: the test asks too little")
 	}
 	if 100*moves > 103*bound {
 		t.Errorf("all plans together move %d vnodes, the bounds add up to %d", moves, bound)
