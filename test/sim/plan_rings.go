@@ -297,16 +297,40 @@ func (ps parties) setRule(rule ring.FallbackRule, then func()) {
 }
 
 // purgeWithout is part of I50: a round purges while a member that is no participant is down.
+//
+// A round waits for the pause of a backup, and pauses can follow each other for longer than the member is down. So the time of the round
+// counts only between pauses. A round that ends without a purge always fails.
 func (ps parties) purgeWithout(key int, outsider *node) {
-	w, purged := ps.w, false
-	outsider.crash(ps.r, second)
-	w.staging = w.now + second
-	w.purge(key, func() { purged = true })
-	w.after(second, nil, func() {
-		if !purged && w.undisturbed(featureParticipants) && w.phase == chaos {
+	const (
+		down  = second
+		limit = 700 * millisecond
+		every = 5 * millisecond
+	)
+	w, back := ps.w, ps.w.now+down
+	outsider.crash(ps.r, down)
+	w.staging = back
+	w.purge(key, func() {})
+	primary := w.replicasOf(key)[0]
+	if !primary.up {
+		return
+	}
+	part := primary.parts[w.partitionOf(w.plan.keys[key].slot)]
+	before := part.Stats().RoundsForgot
+	var watch func(unpaused Time)
+	watch = func(unpaused Time) {
+		switch {
+		case !w.undisturbed(featureParticipants) || w.phase != chaos:
+		case part.Stats().RoundsForgot > before:
+		case unpaused >= limit, w.now >= back && !part.Round():
 			w.fail("I50 participants", key, "no round has purged while node %d is down, which is no participant", outsider.index)
+		case w.now < back:
+			if w.backupPause <= w.now {
+				unpaused += every
+			}
+			w.after(every, nil, func() { watch(unpaused) })
 		}
-	})
+	}
+	watch(0)
 }
 
 // strandHint stops a node that keeps a hint of a key. It then deletes the key, and begins a round under the nearest fallbacks.

@@ -131,6 +131,7 @@ func (b *backup) run(steps ...func(*backupMember) bool) {
 
 func (b *backup) pause(m *backupMember) bool {
 	m.pausedIn, m.until = m.life, m.time()+b.lease
+	b.w.backupPause = max(b.w.backupPause, b.w.now+b.lease)
 	for p := range m.parts {
 		m.step(p, func(part *dynamo.Partition) { part.Pause(m.time(), m.until) })
 	}
@@ -203,6 +204,7 @@ func (b *backup) end(taken bool) {
 		return
 	}
 	b.w.totals.Backups++
+	b.w.backupPause = 0
 	for i := range b.w.plan.register.groups {
 		for _, keys := range b.cuts(&b.w.plan.register.groups[i]) {
 			if rec := b.asRead(keys); len(rec.commands) > 0 {

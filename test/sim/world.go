@@ -73,6 +73,8 @@ type world struct {
 	crashed bool // a node that had something; to stop when all was handed over is no crash
 	final   *finale
 
+	backupPause Time // a backup may keep partitions paused until then
+
 	clockErrors
 	history
 	eras     eraLog
