@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/maintain"
+	"github.com/rondokv/rondo/cluster/readahead"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -19,7 +20,7 @@ type Store interface {
 	// spare room, and is then valid until that is used again. Get and Apply of one key never overlap.
 	Get(dst, key []byte) (row []byte, err error)
 	// Apply stores the writes as one batch: all are visible when it returns, and durable once Commit.Wait has returned nil. The
-	// keys and rows belong to the caller again then. After an error nothing was stored.
+	// keys and rows belong to the caller again then. After an error nothing was stored. A write may be the bundle of an object.Bundler.
 	Apply(ws []object.Write) (object.Commit, error)
 	// ApplyFreeing is Apply for writes that free more room than they take in the end. A store that is short of room accepts them
 	// while it refuses others.
@@ -58,6 +59,39 @@ type ScrubStore interface {
 	Regain(span object.Span) (object.Commit, error)
 	// Left returns the rows that there are, those of lost spans too.
 	Left() object.Rows
+}
+
+// Engine is the storage engine under a Store: its caches, its files and its cheaper ways to read rows. engine.Adapter implements it.
+type Engine interface {
+	readahead.Disk
+	maintain.ResumableFiles
+
+	// Skim is Store.Scan, except that it need not read a long row, and then passes nil and the row's size.
+	Skim(lo, hi []byte, fn func(key, row []byte, size int) bool) error
+	// ReadRange calls read with the rows, prepared for many short scans within [lo, hi).
+	ReadRange(lo, hi []byte, read func(object.Scanner) error) error
+	// LongRowVersion returns a name that no other version of a long row has; false for other rows.
+	LongRowVersion(key []byte) ([16]byte, bool)
+	// UseHeads lets Store.Get leave out the string of an expired key. passed reports whether an expiry, in ms, counts as passed.
+	UseHeads(passed func(at int64) bool)
+	// StringHead is a rows.StringHead.
+	StringHead(dst, key []byte) []byte
+	// NewTable begins a sorted table that the store can ingest.
+	NewTable() (object.Table, error)
+	// Writable returns why the store refuses writes. It must not block.
+	Writable() error
+	// WriteStall returns how long writes have waited for a flush or a compaction; 0 if none waits. It must not block. Operations do not
+	// time out during a short stall.
+	WriteStall() time.Duration
+}
+
+// Tier is the storage tier of a Store. Only the rows of keys and elements may be in a tier. All other rows, including the rows of
+// databases, must stay readable. No method may block.
+type Tier interface {
+	// Outage returns why the tier is unreachable at present.
+	Outage() error
+	// Probe begins a check of the tier, whose result Outage returns later.
+	Probe()
 }
 
 // Links connect a node to the other nodes. No method may block.

@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // largeWrite is a peer's write of so many fields that a node may take five seconds for it.
@@ -86,12 +87,19 @@ type stalledStore struct{ atomic.Pointer[time.Time] }
 func (s *stalledStore) begin() { s.Store(new(time.Now())) }
 
 func (s *stalledStore) connect(o *Options) {
-	o.WriteStall = func() time.Duration {
-		if began := s.Load(); began != nil {
-			return time.Since(*began)
-		}
-		return 0
+	o.Engine = stalledEngine{memstore.Engine{Rows: o.Store}, s}
+}
+
+type stalledEngine struct {
+	memstore.Engine
+	store *stalledStore
+}
+
+func (e stalledEngine) WriteStall() time.Duration {
+	if began := e.store.Load(); began != nil {
+		return time.Since(*began)
 	}
+	return 0
 }
 
 // A large batch that is durable explains delays only while later batches wait for room.
@@ -109,45 +117,6 @@ func TestFullWriteBufferMakesTheNodeBusy(t *testing.T) {
 		}
 		if time.Sleep(12 * time.Second); n.busy.Self() {
 			t.Error("still busy long after the large batch")
-		}
-	})
-}
-
-// fullStore takes no batch until room is closed, and does not report that.
-type fullStore struct {
-	*heldStore
-
-	room chan struct{}
-}
-
-func (s fullStore) Apply(ws []object.Write) (object.Commit, error) {
-	<-s.room
-	return s.heldStore.Apply(ws)
-}
-
-func TestStallIsDetectedWithoutTheOption(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := fullStore{heldStore: newHeldStore(), room: make(chan struct{})}
-		n, _ := amongSilent(t, store)
-		time.Sleep(time.Second)
-		if n.busy.Self() {
-			t.Error("busy although nothing waits")
-		}
-		go func() { // without the mutex, which would stop the test's clock
-			waiting := partition{node: n, meter: stepMeter{on: true}}
-			_, err := waiting.applyLocked(nil, false)
-			if err != nil {
-				t.Error(err)
-			}
-		}()
-		time.Sleep(time.Second)
-		if !n.busy.Self() {
-			t.Error("not busy although a batch waits for room")
-		}
-		close(store.room)
-		time.Sleep(2 * time.Second)
-		if n.busy.Self() {
-			t.Error("still busy after the store took the batch")
 		}
 	})
 }

@@ -33,7 +33,7 @@ type crashed struct {
 func (c *crashed) start(t *testing.T, up func() hlc.Uptime) *bench {
 	t.Helper()
 	c.inc++
-	n, err := NewNode(Options{
+	n, err := newTestNode(Options{
 		Store: c.store, ID: 1, Inc: c.inc, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: benchSlots(),
 		Ceiling: c.ceiling, RaiseCeiling: func(h object.HLC) error { c.ceiling = max(c.ceiling, h); return nil },
 		Clock: c.clock, KeepClock: func(b []byte) error { c.clock = b; return nil }, Uptime: up,

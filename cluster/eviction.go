@@ -22,13 +22,17 @@ func (n *Node) Evictor() *evict.Evictor { return n.evictor }
 
 func newEvictor(n *Node, o *Options) *evict.Evictor {
 	host := newEvictionHost(n)
-	e := evict.New(evict.Options{
+	e := evict.New(evictorOptions(n, o, host))
+	host.evicted = e.Evicted
+	return e
+}
+
+func evictorOptions(n *Node, o *Options, host evict.Node) evict.Options {
+	return evict.Options{
 		Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: o.SlotsPerPartition, Now: n.clock.Read, Logger: n.log,
 		Secret: n.secret, Cluster: useCarrier{n}, Disk: o.CacheSpace, MayEvict: n.sweeper.Levels.MayEvict,
 		Workers: o.Sizes.Evictors, UsesBytes: o.Sizes.UsesBytes, NameBytes: o.Sizes.NameBytes, Exempt: n.outbox.FeedDB,
-	})
-	host.evicted = e.Evicted
-	return e
+	}
 }
 
 // evictionHost implements evict.Node: it deletes the keys that the evictor has chosen.

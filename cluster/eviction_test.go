@@ -202,9 +202,9 @@ func evictorWith(t *testing.T, keys int, wrap func(evict.Node) evict.Node) (*evi
 	n := b.node
 	host := newEvictionHost(n)
 	host.evicted = func() {}
-	e := evict.New(evict.Options{
-		Node: wrap(host), Counts: &n.counts, Rows: store, SlotsPerPartition: n.Ring().SlotsPerPartition(), Now: n.clock.Read, Logger: n.log,
-	})
+	o := testEvictorOptions(n, wrap(host))
+	o.Rows = store
+	e := evict.New(o)
 	e.SetLimit(evict.Limit{Bytes: n.DataBytes() / 2, Policy: evict.AllKeysRandom.String(), Samples: 5})
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
@@ -479,7 +479,7 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 	} {
 		inBubble(t, tc.name, func(t *testing.T) {
 			store := &valueCounter{Store: newHeldStore()}
-			n, err := NewNode(Options{Store: store, ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil }})
+			n, err := newTestNode(Options{Store: store, ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil }})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -527,9 +527,7 @@ func TestPrimaryOfUsedKeysYields(t *testing.T) {
 		n := b.node
 		host := newEvictionHost(n)
 		first, _ := hot.call(b, 0, nil)
-		e := evict.New(evict.Options{
-			Node: primaryOfHot{host, first.Slot}, Counts: &n.counts, Rows: n.store, SlotsPerPartition: benchSlots(), Now: n.clock.Read, Secret: n.secret,
-		})
+		e := evict.New(testEvictorOptions(n, primaryOfHot{host, first.Slot}))
 		host.evicted = e.Evicted
 		e.SetLimit(evict.Limit{Bytes: n.DataBytes() / 2, Policy: evict.AllKeysLRU.String(), Samples: 5})
 		for i := range hot.keys {
@@ -592,7 +590,10 @@ func TestLimitWhereOthersEvict(t *testing.T) {
 				for i := range 100 {
 					b.set(0, fmt.Sprint("other", i), "v", tc.ttl)
 				}
-				e := evict.New(evict.Options{Node: host, Counts: &b.node.counts, Rows: store, SlotsPerPartition: 1, Now: func() object.HLC { return 0 }})
+				o := testEvictorOptions(b.node, host)
+				o.Rows, o.SlotsPerPartition = store, 1
+				o.Now = func() object.HLC { return 0 }
+				e := evict.New(o)
 				e.SetLimit(evict.Limit{Bytes: b.node.DataBytes() * 100 / tc.percent, Policy: tc.policy.String(), Samples: 5})
 				go e.Run(t.Context())
 				synctest.Wait()

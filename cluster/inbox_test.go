@@ -62,7 +62,7 @@ func newAmongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node
 	for _, change := range changes {
 		change(&o)
 	}
-	n, err := NewNode(o)
+	n, err := newTestNode(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func openCounter(n *Node, o *Options) *keycount.Counter {
 		View: n.view, Store: n.store, Left: n.left, Logger: n.log, Partition: func(i int) keycount.Partition { return &n.partitions[i] },
 		Counts: &n.counts, Finder: n.sweeper.Finder, Resized: n.evictor.Resized,
 		Deferrer: o.Deferrer, MayDefer: func() bool { return n.evictor.MaxBytes() == 0 },
-	}, max(o.Ceiling, n.clock.Read()), func(space byte) bool { return holdsNone(o.Skim, space) })
+	}, max(o.Ceiling, n.clock.Read()), func(space byte) bool { return holdsNone(o.Engine.Skim, space) })
 }
 
 // storeLocked stores a change and its key counts as one batch. Every write of a data row comes here or to storeJointLocked.

@@ -12,7 +12,7 @@ import (
 // stringCache implements rows.LargeStrings. Each hit is checked against the store, so no write, flush or repair has to know of the cache.
 // At its limit it evicts the least recently used strings.
 type stringCache struct {
-	version     func(key []byte) ([16]byte, bool) // Options.LongRowVersion
+	version     func(key []byte) ([16]byte, bool) // Engine.LongRowVersion
 	partitionOf func(object.Slot) *partition
 	limit       int
 	counts      [countedSlots]atomic.Int32 // of the entries, by slot: most reads need not take mu
@@ -34,11 +34,7 @@ type cachedString struct {
 
 func (e *cachedString) size() int { return len(e.key) + len(e.Row) + len(e.Value) }
 
-// newStringCache returns nil if the options ask for no cache.
-func newStringCache(version func(key []byte) ([16]byte, bool), limit int, partitionOf func(object.Slot) *partition) rows.LargeStrings {
-	if version == nil || limit <= 0 {
-		return nil
-	}
+func newStringCache(version func(key []byte) ([16]byte, bool), limit int, partitionOf func(object.Slot) *partition) *stringCache {
 	return &stringCache{version: version, partitionOf: partitionOf, limit: limit, entries: make(map[string]*list.Element)}
 }
 

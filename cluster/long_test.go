@@ -39,7 +39,7 @@ func (o *wholeOp) Eval(_ *object.Input, v *object.View, _ *object.Mutation) {
 func TestElementsOfALongHash(t *testing.T) { synctest.Test(t, testElementsOfALongHash) }
 
 func testElementsOfALongHash(t *testing.T) {
-	n, err := NewNode(Options{
+	n, err := newTestNode(Options{
 		Store: memstore.WithLock(memstore.New()), ID: 1, Inc: 2, SlotsPerPartition: benchSlots(), RaiseCeiling: func(object.HLC) error { return nil },
 	})
 	if err != nil {

@@ -34,8 +34,8 @@ func (n *Node) openMaintenance(o *Options) {
 		Self: n.id, Node: node, Bandwidth: n.bandwidth, CatalogSettled: func(e ring.Epoch) bool { return n.catalog.Settled(e) },
 		Outbox:     n.outbox,
 		Background: n.store.Background,
-		Load: &maintain.LoadOptions{
-			Store: n.store, NewTable: o.NewTable, AwaitDurable: node.awaitDurable, Counting: node.counting, Clock: n.clock, Asks: n.asks, Logger: n.log,
+		Load: maintain.LoadOptions{
+			Store: n.store, NewTable: o.Engine.NewTable, AwaitDurable: node.awaitDurable, Counting: node.counting, Clock: n.clock, Asks: n.asks, Logger: n.log,
 		},
 	}
 	if o.Keeper != nil {
@@ -55,12 +55,12 @@ func (n *Node) openMaintenance(o *Options) {
 	}
 	maintain.NewAuditor(maintain.AuditOptions{
 		Repairer: n.repairer, Interval: interval, Rate: rate, CheckCounts: checkCounts, JournalOutgrown: journals.outgrown,
-		TierOutage: o.TierOutage, NowMillis: n.NowMillis,
+		Tier: o.Tier, NowMillis: n.NowMillis,
 	})
 	n.scrubber = maintain.NewScrubber(maintain.ScrubOptions{
 		Self: n.id, Node: node, Files: n.store, Asks: n.asks, Logger: n.log,
-		Interval: interval, CurrentRate: rate, Heal: n.healer.heal, Lost: n.healer.partitionsLost,
-		Rows: n.store, TierOutage: o.TierOutage, AcceptDataLoss: o.AcceptDataLoss, Resumable: o.ResumableScrub,
+		Interval: interval, Rate: rate, Heal: n.healer.heal, Lost: n.healer.partitionsLost,
+		Rows: n.store, Tier: o.Tier, AcceptDataLoss: o.AcceptDataLoss, Resumable: o.Engine,
 	})
 }
 

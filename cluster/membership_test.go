@@ -139,7 +139,7 @@ func (h *cottage) serve(d *ring.Document) {
 	if v.tune != nil {
 		v.tune(&o)
 	}
-	n, err := NewNode(o)
+	n, err := newTestNode(o)
 	if err != nil {
 		v.t.Fatal(err)
 	}
@@ -462,7 +462,7 @@ func testSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 	first, err := d.Ring()
 	check(err)
 	store := &scannedStore{heldStore: newHeldStore()}
-	n, err := NewNode(Options{
+	n, err := newTestNode(Options{
 		Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised,
 		Ring: first, Links: void{}, Alive: func(object.NodeID) bool { return true },
 	})

@@ -36,10 +36,6 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 	if p.meter.large != nil {
 		p.meter.large.Commit += w.Time()
 	}
-	if a := p.node.busy.Applies; a != nil {
-		a.Begin()
-		defer a.End()
-	}
 	return p.node.store.Apply(ws)
 }
 

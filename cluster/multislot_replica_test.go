@@ -31,7 +31,7 @@ func TestMultiReadDeclinesChangedSlots(t *testing.T) {
 	for written, want := range map[string][]bool{first: {false, true}, neighbor: {true, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &interruptedStore{heldStore: newHeldStore(), key: last}
-			n, err := NewNode(Options{Store: store, ID: 1, Inc: 2, SlotsPerPartition: 128, RaiseCeiling: func(object.HLC) error { return nil }})
+			n, err := newTestNode(Options{Store: store, ID: 1, Inc: 2, SlotsPerPartition: 128, RaiseCeiling: func(object.HLC) error { return nil }})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -97,7 +97,7 @@ type Node struct {
 	hints     hintBytes
 	rowWatch  rowNotifier
 	conflicts *conflict.Monitor
-	outbox    *outbox.Outbox // may be nil
+	outbox    *outbox.Outbox
 	blockedClients
 
 	// Background work:
@@ -107,7 +107,7 @@ type Node struct {
 	bandwidth *maintain.Bandwidth
 	repairer  *maintain.Repairer
 	scrubber  *maintain.Scrubber
-	writable  func() error // Options.Writable
+	writable  func() error // Engine.Writable
 	healer    healer
 	opener    opener
 	sickness  sicknessDriver
@@ -127,7 +127,7 @@ func NewNode(o Options) (*Node, error) {
 	n := &Node{
 		store: o.Store, left: o.Store.Left(), links: o.Links, log: o.Logger, id: o.ID, secret: o.Secret,
 		timeout: timing.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
-		partitions: make(partitionTable, o.Ring.Partitions()), writable: o.Writable, outbox: o.Outbox,
+		partitions: make(partitionTable, o.Ring.Partitions()), writable: o.Engine.Writable, outbox: o.Outbox,
 	}
 	n.workspaces.copiedBytes = o.CopiedBytes
 	if n.links == nil {
@@ -150,7 +150,7 @@ func NewNode(o Options) (*Node, error) {
 	n.keys = keyspace.New(keyspace.Options{
 		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotsLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: n.partitions, Busy: n.busy.AnyWithin,
-		Sick: n.view.AnnouncesSickness, CutOff: o.CutOff, ReadRange: o.ReadRange,
+		Sick: n.view.AnnouncesSickness, CutOff: o.CutOff, ReadRange: o.Engine.ReadRange,
 	})
 	n.counter = openCounter(n, &o)
 	n.openSnapshots(ctx, &o)
@@ -177,7 +177,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.view, n.clock = v, v.Clock
 	n.ticker = view.NewTicker(v, len(n.partitions), n.partitions.dueAt)
 	n.overload = health.NewOverloadGuard(v, n.links)
-	n.busy = health.NewBusy(v, n.ticker, n.links.Send, o.WriteStall)
+	n.busy = health.NewBusy(v, n.ticker, n.links.Send, o.Engine.WriteStall)
 	n.ceiling = timekeeper.NewRaiser(v, n.log)
 	n.operations = operation.Node{
 		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},
@@ -195,7 +195,7 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.replica = newSlotReplica(ctx, n, o.Sizes)
 	n.multiReads, n.courier = multislot.NewReader(n.replica.Replicas, &n.hedger, n.keySecret, o.HasRoom), multislot.NewCourier(n.replica.Replicas)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, o.Sizes.Walks)}
-	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Skim, bound: o.HintBytes}
+	n.hints = hintBytes{partitions: n.partitions, store: n.store, skim: o.Engine.Skim, bound: o.HintBytes}
 	n.healer = healer{view: v, partitions: n.partitions, store: n.store, outbox: n.outbox, log: n.log}
 }
 
@@ -264,7 +264,7 @@ func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 // openPartitions makes the cores of all partitions, and tries to open them.
 func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	n.elements = elementcache.NewSized(int(o.Sizes.ElementBytes), int(o.Sizes.WindowBytes))
-	hints := untilDamage(o.Skim)
+	hints := untilDamage(o.Engine.Skim)
 	opts := local.Options{
 		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(hints, object.SpaceHint),
 		Limits: local.Limits{HintWindow: timing.Time(o.HintWindow)}, Elements: n.elements,
@@ -274,12 +274,12 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	}
 	opts.WeakWrite = n.sweeper.Levels.WeakWrite
 	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
-	opts.Bundles = o.Bundles
+	opts.Bundles = true
 	opts.CutOff, opts.Overdue = o.CutOff, n.view.Overdue
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
 	opts.Skim, opts.Outbox = hints, o.Outbox
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
-	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.LongRowVersion, o.LargeStringBytes, n.partitions.of)
+	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.Engine.LongRowVersion, o.LargeStringBytes, n.partitions.of)
 	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
 	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
 	opts.Frequency = func(key object.KeyRef) (int, bool) {
@@ -292,13 +292,11 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	if n.Tiered() {
 		opts.IsCold = func(key []byte) bool { return n.warmer.IsCold(key, &n.done) }
 	}
-	opts.PackedHead, opts.StringHead = n.warmer.PackedHead, o.StringHead
+	opts.PackedHead, opts.StringHead = o.Engine.PackedHead, o.Engine.StringHead
 	opts.Defers = n.counter.DefersKeyLocked
 	keepsSiblings := o.KeepsSiblings
 	n.warmer.Defers = func(name []byte) bool { return n.counter.Defers() && (keepsSiblings == nil || !keepsSiblings(name)) }
-	if o.UseHeads != nil {
-		o.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
-	}
+	o.Engine.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
 	n.coordinator = newCoordinator(ctx, n, &opts)
 	if opts.NoHints {
 		n.hints.counted.Store(int64(len(n.partitions)))

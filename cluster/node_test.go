@@ -63,6 +63,17 @@ type bench struct {
 	raise atomic.Int64
 }
 
+// CompleteForTest is clustertest.Complete. That package imports this one, so only the external tests can name it.
+var CompleteForTest func(Options) Options //lint:global TestMain sets it before any test runs
+
+func newTestNode(o Options) (*Node, error) { return NewNode(CompleteForTest(o)) }
+
+// testEvictorOptions returns the options of a second evictor for a node.
+func testEvictorOptions(n *Node, host evict.Node) evict.Options {
+	o := CompleteForTest(Options{Store: n.store, SlotsPerPartition: n.Ring().SlotsPerPartition()})
+	return evictorOptions(n, &o, host)
+}
+
 // needVirtualTime fails a test that runs outside synctest.Test. A node has timers that no option turns off, such as those for questions,
 // speculative reads and standstills. In real time a slow moment of the machine would fire them.
 func needVirtualTime(t testing.TB) {
@@ -75,7 +86,7 @@ func needVirtualTime(t testing.TB) {
 func start(t testing.TB, store *heldStore, ceiling object.HLC) *bench {
 	needVirtualTime(t)
 	b := &bench{t: t, store: store}
-	n, err := NewNode(Options{
+	n, err := newTestNode(Options{
 		Store: store, ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, Ceiling: ceiling,
 		SlotsPerPartition: benchSlots(),
 		RaiseCeiling:      func(h object.HLC) error { b.raise.Store(int64(h)); return nil },

@@ -40,7 +40,7 @@ const (
 )
 
 func startLarge(t *testing.T, ttl time.Duration) (*Node, *overlapRunner) {
-	n, err := NewNode(Options{
+	n, err := newTestNode(Options{
 		Store: newHeldStore(), ID: 1, Inc: 2, SlotsPerPartition: 16, RaiseCeiling: func(object.HLC) error { return nil },
 		Sizes: Sizes{Expirers: largeWorkers},
 	})
@@ -73,9 +73,9 @@ func TestSeveralEvictors(t *testing.T) {
 		n, overlap := startLarge(t, 0)
 		host := newEvictionHost(n)
 		host.calls = overlap
-		e := evict.New(evict.Options{
-			Node: host, Counts: &n.counts, Rows: n.store, SlotsPerPartition: 16, Now: n.clock.Read, Logger: n.log, Workers: largeWorkers,
-		})
+		o := testEvictorOptions(n, host)
+		o.Workers = largeWorkers
+		e := evict.New(o)
 		host.evicted = e.Evicted
 		limit := n.DataBytes() / 2
 		e.SetLimit(evict.Limit{Bytes: limit, Policy: "allkeys-lru", Samples: 5})

@@ -54,7 +54,7 @@ func (c *testCluster) newNode(i int, changes ...func(*Options)) *Node {
 	for _, change := range changes {
 		change(&o)
 	}
-	n, err := NewNode(o)
+	n, err := newTestNode(o)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -45,9 +45,7 @@ func (n *Node) openQuestions(ctx context.Context, o *Options) {
 			n.asks.Handle(q, handler)
 		}
 	}
-	if o.Questions != nil {
-		o.Questions(n.asks)
-	}
+	o.Questions(n.asks)
 }
 
 // SlotMaps returns the question with which servers compare the slot maps that their clients have fetched.

@@ -12,12 +12,9 @@ import (
 )
 
 func newWarmer(n *Node, o *Options) *readahead.Warmer {
-	w := readahead.New(o.Disk, n.secret)
-	if o.TierOutage != nil {
+	w := readahead.New(o.Engine, n.secret)
+	if o.Tier != nil {
 		w.UseTier(n.store, func(m wire.Message, op request.Op) { newTierWait(n, nil).rehearseMessage(m, op) })
-		w.PackedHead = o.PackedHead
-	} else {
-		w.StringHeads = o.StringHead != nil
 	}
 	return w
 }
@@ -59,8 +56,8 @@ func (c *Call) slotOf(key object.KeyRef) object.Slot {
 	return c.Slot
 }
 
-// Tiered reports whether the node has a storage tier, and a Disk to fetch from it.
-func (n *Node) Tiered() bool { return n.warmer.Tiered() && n.warmer.Cold() }
+// Tiered reports whether the node has a storage tier.
+func (n *Node) Tiered() bool { return n.warmer.Tiered() }
 
 // FetchAhead begins to fetch the row of a key that a pipeline will need, if this node stores it. It does not wait. REQUIRES: Tiered.
 func (n *Node) FetchAhead(key object.KeyRef, slot object.Slot) {

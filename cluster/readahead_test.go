@@ -12,31 +12,32 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // coldStore has the key "slow" on a disk whose reads end when release is closed.
 type coldStore struct {
 	*heldStore
+	memstore.Engine
 	release chan struct{}
 	cached  sync.Map
 	misses  atomic.Int64
 }
 
-func (s *coldStore) Misses() int64       { return 1 + s.misses.Load() }
-func (*coldStore) WatchScan(scan func()) { scan() }
+func (s *coldStore) Misses() int64 { return 1 + s.misses.Load() }
 
 func (s *coldStore) Fetch(key []byte) bool {
+	key, _ = object.CutHeadKey(key)
 	_, cached := s.cached.Load(string(key))
 	return !cached && bytes.Contains(key, []byte("slow"))
 }
-
-func (*coldStore) WaitsForTier() bool { return false }
 
 func (s *coldStore) Warm(key []byte) bool {
 	if !s.Fetch(key) {
 		return false
 	}
 	<-s.release
+	key, _ = object.CutHeadKey(key)
 	s.cached.Store(string(key), true)
 	return true
 }
@@ -57,8 +58,9 @@ func coldNode(t *testing.T, members int) (*Node, *coldStore, sentMessages) {
 		t.Fatal(err)
 	}
 	store, sent := &coldStore{heldStore: newHeldStore(), release: make(chan struct{})}, make(sentMessages, 1<<12)
-	n, err := NewNode(Options{
-		Store: store, Disk: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent,
+	store.Rows = store
+	n, err := newTestNode(Options{
+		Store: store, Engine: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent,
 		Alive: func(object.NodeID) bool { return true },
 		Parse: func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil },
 	})

@@ -6,14 +6,8 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// skimFunc is Options.Skim.
+// skimFunc is Engine.Skim.
 type skimFunc = func(lo, hi []byte, fn func(key, row []byte, size int) bool) error
-
-func skimByScan(store Store) skimFunc {
-	return func(lo, hi []byte, fn func(key, row []byte, size int) bool) error {
-		return store.Scan(lo, hi, func(key, row []byte) bool { return fn(key, row, len(row)) })
-	}
-}
 
 // holdsNone reports whether the store holds no row in a space; false if that cannot be determined.
 func holdsNone(skim skimFunc, space byte) bool {

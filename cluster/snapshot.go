@@ -16,7 +16,7 @@ func (n *Node) openSnapshots(ctx context.Context, o *Options) {
 	disks := o.Disks
 	n.snapshots = snapshot.NewHolder(ctx, snapshot.Options{
 		ID: n.id, Asks: n.asks, Ring: n.Ring, Now: n.clock.Read, Reachable: n.view.Reachable, Sick: n.view.AnnouncesSickness,
-		DiskFull:   func() bool { return disks != nil && disks.Full(n.id) },
+		DiskFull:   func() bool { return disks.Full(n.id) },
 		Background: n.store.Background, HoldFlushes: n.flushGate.hold, Copy: n.copyStore,
 		Pause: func(lease time.Duration) snapshot.Pause { return n.PauseTransactions(lease) },
 	})

@@ -34,7 +34,7 @@ func silentWithoutTime(t *testing.T, store Store, replicas int, timeout time.Dur
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := NewNode(Options{
+	n, err := newTestNode(Options{
 		Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raise, Timeout: timeout,
 		Ring: r, Links: void{}, Alive: func(object.NodeID) bool { return true },
 	})

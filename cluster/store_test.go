@@ -60,7 +60,7 @@ func (s *heldStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
 	if s.refuse != nil {
 		return nil, s.refuse
 	}
-	for _, w := range ws {
+	for _, w := range memstore.Unbundled(ws) {
 		k := string(w.Key)
 		i, ok := slices.BinarySearch(s.keys, k)
 		switch {

@@ -16,10 +16,11 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 func withTier(o *Options) {
-	o.TierOutage = func() error { return nil }
+	o.Tier = memstore.Tier{}
 }
 
 func spanOfKey(name string) object.Span {
@@ -143,18 +144,16 @@ func TestExpiryEntriesOutlastAnOutage(t *testing.T) {
 	})
 }
 
-// coldRow is a Store and a Disk with the key "cold" in a tier.
+// coldRow is a Store and an Engine with the key "cold" in a tier.
 type coldRow struct {
 	Store
+	Engine
 	cold, missed atomic.Bool
 }
 
-func (*coldRow) Misses() int64         { return 0 }
-func (*coldRow) WatchScan(scan func()) { scan() }
 func (r *coldRow) Fetch(key []byte) bool {
 	return r.cold.Load() && bytes.Equal(key, spanOfKey("cold").Lo)
 }
-func (*coldRow) WaitsForTier() bool { return false }
 
 func (r *coldRow) Warm(key []byte) bool { return r.Fetch(key) && r.cold.Swap(false) }
 
@@ -188,7 +187,9 @@ func TestRepairFetchesItsRowsAhead(t *testing.T) {
 		c := newTestCluster(t, 3, 3, withTier, func(o *Options) {
 			r := &rows[o.ID-1]
 			stale = object.NodeID(o.Ring.Lookup(ring.Slot(slotOf("cold")))[2])
-			r.Store, o.Store, o.Disk, o.Links = o.Store, r, r, withoutWrites{o.Links, stale}
+			r.Store, r.Engine = o.Store, memstore.Engine{Rows: r}
+			o.Store, o.Engine = r, r
+			o.Links = withoutWrites{o.Links, stale}
 		})
 		c.must(0, "SET cold v", quorum.Quorum, "OK")
 		<-time.After(30 * time.Second)
@@ -208,14 +209,24 @@ func TestRepairFetchesItsRowsAhead(t *testing.T) {
 
 // withHeads gives every packed key a head, which stays readable in an outage.
 func withHeads(o *Options) {
-	local := o.Store.(*brittle).Locked
-	o.PackedHead = func(key []byte) (head object.KeyRow, packBytes int) {
-		if row, err := local.Get(nil, key); err != nil || row == nil || head.DecodeRow(row) != nil || head.Packed == nil {
-			return object.KeyRow{}, 0
-		}
-		head.Packed, packBytes = nil, len(head.Packed)
-		return head, packBytes
+	o.Engine = headEngine{memstore.Engine{Rows: o.Store}, o.Store.(*brittle).Locked}
+}
+
+type headEngine struct {
+	memstore.Engine
+	local *memstore.Locked
+}
+
+func (e headEngine) PackedHead(key []byte) (head object.KeyRow, packBytes int) {
+	row, err := e.local.Get(nil, key)
+	if err != nil || row == nil {
+		return object.KeyRow{}, 0
 	}
+	if head.DecodeRow(row) != nil || head.Packed == nil {
+		return object.KeyRow{}, 0
+	}
+	head.Packed, packBytes = nil, len(head.Packed)
+	return head, packBytes
 }
 
 // setExpiringHash writes the hash h with a TTL of 10 s.

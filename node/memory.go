@@ -257,7 +257,7 @@ type headroom struct {
 // which is half of the margin that the default limit leaves in a container.
 func hasRoomWithin(limit int64, lender *Lender) func(bytes int) bool {
 	if limit <= 0 {
-		return nil
+		return func(int) bool { return true }
 	}
 	h := &headroom{ceiling: max(limit, leastMemory) / 8 * 9, collect: debug.FreeOSMemory, measure: func() (runtime, rest int64) {
 		runtime = runtimeResident()

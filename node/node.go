@@ -351,16 +351,13 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	rules := n.followKeyspaces()
 	n.disks.start(n)
 	o := cluster.Options{
-		Store: n.store, Logger: n.log, Conflicts: n.conflicts, Disks: &n.disks, AcceptDataLoss: cfg.AcceptDataLoss,
+		Store: n.store, Engine: engine.NewAdapter(n.store), Deferrer: engine.Deferrer{Store: n.store},
+		Logger: n.log, Conflicts: n.conflicts, Disks: &n.disks, AcceptDataLoss: cfg.AcceptDataLoss,
 		ID: id, Inc: inc, Secret: secret,
 		Ceiling: n.store.Ceiling(), RaiseCeiling: n.store.RaiseCeiling,
 		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
 		SlotsPerPartition: cfg.PartitionSlots,
-		Bundles:           true,
 		HasRoom:           hasRoomWithin(cfg.MemoryLimit, n.lender),
-		LongRowVersion:    engine.NewLongVersions(n.store).Of,
-		Skim:              engine.NewSkimmer(n.store).Skim,
-		NewTable:          engine.NewIngester(n.store).NewTable,
 		LargeStringBytes:  int(n.sizes.LargeStringBytes),
 		Sizes:             clusterSizes(n.sizes),
 		MaxDrift:          cfg.ClockMaxDrift,
@@ -376,25 +373,16 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		CacheGrace:        cfg.CacheGrace,
 		ScrubInterval:     cfg.ScrubInterval,
 		ScrubRate:         cfg.ScrubRate,
-		ResumableScrub:    engine.ResumableScrub{Store: n.store},
 		Usage:             n.meter.Usage,
-		Disk:              engine.Warmer{Store: n.store},
-		TierOutage:        tierOutage(n.store),
-		ProbeTier:         tierProbe(n.store),
-		UseHeads:          engine.Warmer{Store: n.store}.UseHeads,
-		StringHead:        engine.Warmer{Store: n.store}.StringHead,
-		Deferrer:          engine.Deferrer{Store: n.store},
-		PackedHead:        engine.Warmer{Store: n.store}.PackedHead,
-		ReadRange:         n.store.ReadRange,
-		Writable:          n.store.Writable,
-		WriteStall:        engine.WriteStalls{Store: n.store}.Current,
 		Questions:         n.questions(cfg),
 	}
 	n.host.Core(&o)
 	if err := n.outbox.prepare(cfg, n, &o); err != nil {
 		return nil, err
 	}
-	if cfg.TierLocation == "" { // a tier frees the disk by itself
+	if t := engine.TierOf(n.store); t != nil {
+		o.Tier = t
+	} else {
 		o.CacheSpace = engine.NewCacheSpace(n.store)
 	}
 	upgrade, err := upgradeOf(cfg, n)

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/node/canary"
+	"github.com/rondokv/rondo/test/clustertest"
 	"github.com/rondokv/rondo/test/memstore"
 )
 
@@ -31,9 +32,9 @@ func (s *unreadableStore) Get(dst, key []byte) ([]byte, error) {
 func TestProbeFollowsReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &unreadableStore{Store: memstore.WithLock(memstore.New())}
-		core, err := cluster.NewNode(cluster.Options{
+		core, err := cluster.NewNode(clustertest.Complete(cluster.Options{
 			Store: store, ID: 1, Inc: 1, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 1024, RaiseCeiling: func(object.HLC) error { return nil },
-		})
+		}))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -43,22 +43,6 @@ func (n *Node) closeEraser() {
 	n.eraser.Close()
 }
 
-// tierOutage returns cluster.Options.TierOutage.
-func tierOutage(store *engine.Store) func() error {
-	if t := engine.TierOf(store); t != nil {
-		return t.Outage
-	}
-	return nil
-}
-
-// tierProbe returns cluster.Options.ProbeTier.
-func tierProbe(store *engine.Store) func() {
-	if t := engine.TierOf(store); t != nil {
-		return t.Probe
-	}
-	return nil
-}
-
 // TierOptions returns the options of the storage tier for cfg.Dir, or nil without a tier. env is as os.Environ gives it.
 func TierOptions(ctx context.Context, cfg conf.Config, env []string, log *slog.Logger) (*tier.Options, error) {
 	return tierOptions(ctx, cfg, sizesOf(cfg).Tier, env, log)

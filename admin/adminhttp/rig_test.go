@@ -28,6 +28,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/test/clustertest"
 )
 
 // operationTimeout is too long for a slow machine to reach.
@@ -53,9 +54,10 @@ func newRig(t testing.TB, requirePass string) *rig {
 	dir := t.TempDir()
 	store := must(engine.Open(dir, engine.Options{Durability: engine.No}))
 	id, inc, secret := store.Identity()
-	core := must(cluster.NewNode(cluster.Options{
-		Store: store, ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling, Timeout: operationTimeout,
-	}))
+	core := must(cluster.NewNode(clustertest.Complete(cluster.Options{
+		Store: store, Engine: engine.NewAdapter(store), Deferrer: engine.Deferrer{Store: store},
+		ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling, Timeout: operationTimeout,
+	})))
 	ln := must(net.Listen("tcp", "127.0.0.1:0"))
 	srv := must(server.New(server.Options{
 		Node: core, Keys: core.Keyspace(), Cluster: ln, RequirePass: requirePass,

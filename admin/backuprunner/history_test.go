@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/backup"
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/test/clustertest"
 )
 
 func newStandalone(t *testing.T) *Runner {
@@ -18,9 +19,10 @@ func newStandalone(t *testing.T) *Runner {
 		t.Fatal(err)
 	}
 	id, inc, secret := store.Identity()
-	core, err := cluster.NewNode(cluster.Options{
-		Store: store, ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling, Timeout: 5 * time.Minute,
-	})
+	core, err := cluster.NewNode(clustertest.Complete(cluster.Options{
+		Store: store, Engine: engine.NewAdapter(store), Deferrer: engine.Deferrer{Store: store},
+		ID: id, Inc: inc, Secret: secret, SlotsPerPartition: 256, RaiseCeiling: store.RaiseCeiling, Timeout: 5 * time.Minute,
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ const transactionWait = time.Second
 // awaitTransactions waits for the rows of the transactions that are open now, because their clients may have been answered. It returns
 // the slots in whose partitions rows may still be missing.
 func (g guard) awaitTransactions(registers Registers, slots []uint64) (unsure map[uint64]bool) {
-	if g.began == 0 || registers == nil {
+	if g.began == 0 {
 		return nil
 	}
 	unsure, awaited := map[uint64]bool{}, map[uint64][]object.Stamp{}

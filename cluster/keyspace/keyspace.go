@@ -47,7 +47,7 @@ type Options struct {
 	// Lost reports whether damaged rows of the slots from first up to end, which is excluded, are being fetched. Such a slot may have keys
 	// that are not counted.
 	Lost func(first, end object.Slot) bool
-	// ReadRange calls read with Rows, prepared for many short scans within [lo, hi). It may be nil.
+	// ReadRange calls read with Rows, prepared for many short scans within [lo, hi).
 	ReadRange func(lo, hi []byte, read func(object.Scanner) error) error
 
 	Ring  func() *ring.Ring
@@ -57,10 +57,9 @@ type Options struct {
 	// Sick reports whether a node is asked only if the level needs it. It may be nil.
 	Sick func(object.NodeID) bool
 	// CutOff is cluster.Options.CutOff, and may be nil.
-	CutOff func(object.NodeID) bool
-	// Registers is nil on a node without transactions.
+	CutOff    func(object.NodeID) bool
 	Registers Registers
-	// Busy reports whether any member has worked on a large operation within a time. It may be nil.
+	// Busy reports whether any member has worked on a large operation within a time.
 	Busy func(within time.Duration) bool
 }
 
@@ -75,9 +74,6 @@ type Keyspace struct {
 
 // New returns the keyspace of a node, and registers its answers to other nodes.
 func New(o Options) *Keyspace {
-	if o.ReadRange == nil {
-		o.ReadRange = func(_, _ []byte, read func(object.Scanner) error) error { return read(o.Rows) }
-	}
 	k := &Keyspace{o: o}
 	o.Asks.Handle(ask.Scan, k.answerScan)
 	o.Asks.Handle(ask.Counts, k.answerCounts)

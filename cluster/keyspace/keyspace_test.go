@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -80,6 +81,8 @@ func newNodes(t testing.TB, count int) nodes {
 		n.Keyspace = New(Options{
 			ID: id, Rows: rowsOf{n}, Counts: &n.counts, Asks: asks, Ring: func() *ring.Ring { return r },
 			Now: func() object.HLC { return object.HLCOf(1000) }, Partition: func(object.Slot) Partition { return n },
+			ReadRange: func(_, _ []byte, read func(object.Scanner) error) error { return read(n.o.Rows) },
+			Busy:      func(time.Duration) bool { return false }, Registers: slowRegisters{},
 			Lost: func(_, _ object.Slot) bool { return false }, Alive: func(object.NodeID) bool { return true },
 		})
 		all[i] = n

@@ -238,12 +238,12 @@ var errSilent = errors.New("keyspace: a replica has not answered")
 // A large transaction keeps its entries open for long, and a replica answers nothing about a partition while it stores their rows.
 func (r Reader) retries(err error, began time.Time) bool {
 	refused := errors.Is(err, errNotNow) || errors.Is(err, ask.ErrOverloaded)
-	switch took, busy := time.Since(began), r.keys.o.Busy; {
+	switch took := time.Since(began); {
 	case refused && took <= retryTime:
 		return true
-	case !refused && !errors.Is(err, errSilent), took > busyRetryTime, busy == nil:
+	case !refused && !errors.Is(err, errSilent), took > busyRetryTime:
 		return false
 	default:
-		return busy(retryTime) && (r.client == nil || r.client.Stopped() == nil)
+		return r.keys.o.Busy(retryTime) && (r.client == nil || r.client.Stopped() == nil)
 	}
 }

@@ -58,9 +58,9 @@ type AuditOptions struct {
 	CheckCounts func(ctx context.Context, partition int, pace func(bytes int)) (wrong int, err error)
 	// JournalOutgrown reports whether a partition's journal is larger than its rows.
 	JournalOutgrown func(ctx context.Context, partition int) bool
-	// TierOutage is that of cluster.Options. Audits pause during an outage.
-	TierOutage func() error
-	// NowMillis returns the cluster's time in ms since the Unix epoch; nil for the wall clock.
+	// Tier is nil on a node without a tier. Audits pause during an outage.
+	Tier Tier
+	// NowMillis returns the cluster's time in ms since the Unix epoch.
 	NowMillis func() int64
 }
 
@@ -120,7 +120,7 @@ func NewAuditor(o AuditOptions) *Auditor {
 	return a
 }
 
-// Auditor returns the Auditor that was made for r; nil for none.
+// Auditor returns the Auditor that was made for r.
 func (r *Repairer) Auditor() *Auditor { return r.auditor }
 
 // Changed is for local.Options.AuditChanged.
@@ -179,7 +179,7 @@ func (a *Auditor) logUnaudited(before, now int) {
 
 // survey finds the work that is due, and returns how many partitions are unaudited.
 func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
-	millis := a.o.nowMillis()
+	millis := a.o.NowMillis()
 	for i, rest := range a.rests {
 		resting := rest.settled && !a.changed[i].Load() && (!rest.owner || !a.o.outdated(rest.ended, millis))
 		if resting || ctx.Err() != nil {
@@ -208,20 +208,13 @@ func (a *Auditor) survey(ctx context.Context, now time.Time) (unaudited int) {
 
 // scheduled reports whether the interval calls for an audit.
 func (o *AuditOptions) scheduled(s *repair.AuditStatus) bool {
-	return o.Interval > 0 && s.Interrupted || o.outdated(s.Ended, o.nowMillis())
+	return o.Interval > 0 && s.Interrupted || o.outdated(s.Ended, o.NowMillis())
 }
 
 // outdated reports whether the interval has passed since an audit. An audit that seems to lie far ahead had a wrong clock, so it does not count.
 func (o *AuditOptions) outdated(ended object.HLC, nowMillis int64) bool {
 	age := nowMillis - ended.UnixMilli()
 	return o.Interval > 0 && max(age, -age) >= o.Interval.Milliseconds()
-}
-
-func (o *AuditOptions) nowMillis() int64 {
-	if o.NowMillis != nil {
-		return o.NowMillis()
-	}
-	return time.Now().UnixMilli()
 }
 
 // due returns why a partition needs a task now; 0 if it needs none.
@@ -263,8 +256,8 @@ func (a *Auditor) add(t *auditTask) {
 func (a *Auditor) turn(now time.Time) {
 	a.takeRequests()
 	atOnce := maxAudits
-	if a.o.TierOutage != nil {
-		if a.o.TierOutage() != nil {
+	if a.o.Tier != nil {
+		if a.o.Tier.Outage() != nil {
 			return
 		}
 		atOnce = maxTierAudits

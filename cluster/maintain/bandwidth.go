@@ -36,14 +36,6 @@ func NewBandwidth(rate int64) *Bandwidth {
 	return b
 }
 
-// bandwidthOr returns a shared Bandwidth, or else a new one with a rate.
-func bandwidthOr(shared *Bandwidth, rate int64) *Bandwidth {
-	if shared != nil {
-		return shared
-	}
-	return NewBandwidth(rate)
-}
-
 // MaySendHints implements local.HintPacer.
 func (b *Bandwidth) MaySendHints() bool { return b.wait(time.Now(), forHints) == 0 }
 

@@ -39,7 +39,7 @@ func TestHintsFollowTheRateOfTheMover(t *testing.T) {
 	if b.MaySendHints() {
 		t.Error("more hints may be sent after a megabyte, at 1000 bytes a second")
 	}
-	NewMover(MoverOptions{Bandwidth: b}).SetRate(0)
+	newTestMover(t, MoverOptions{Bandwidth: b}).SetRate(0)
 	if !b.MaySendHints() {
 		t.Error("hints wait without a limit")
 	}

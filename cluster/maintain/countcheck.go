@@ -99,7 +99,7 @@ func (c *countChecker) checkNext(ctx context.Context, pace func(int)) {
 	wrong, err := c.o.CheckCounts(ctx, queue[0], pace)
 	again := errors.Is(err, object.ErrUnreachable)
 	if again {
-		awaitTier(ctx, c.o.TierOutage)
+		awaitTier(ctx, c.o.Tier)
 	} else if err != nil && ctx.Err() == nil {
 		c.log.Warn("the audit could not count the keys of a partition", "partition", queue[0], "error", err)
 	}
@@ -115,9 +115,9 @@ func (c *countChecker) checkNext(ctx context.Context, pace func(int)) {
 	c.wake.send()
 }
 
-// awaitTier pauses after a failed read from a storage tier, until there is no outage. outage may be nil.
-func awaitTier(ctx context.Context, outage func() error) {
-	for down := true; down && ctx.Err() == nil; down = outage != nil && outage() != nil {
+// awaitTier pauses after a failed read from a storage tier, until there is no outage. tier may be nil.
+func awaitTier(ctx context.Context, tier Tier) {
+	for down := true; down && ctx.Err() == nil; down = tier != nil && tier.Outage() != nil {
 		_ = stdx.Sleep(ctx, tierPause)
 	}
 }

@@ -39,7 +39,7 @@ type LoadStore interface {
 // LoadOptions let a Mover load partitions, and send them to other nodes.
 type LoadOptions struct {
 	Store LoadStore
-	// NewTable begins a table that the store can ingest; nil: all rows are stored by ordinary writes.
+	// NewTable begins a table that the store can ingest.
 	NewTable func() (object.Table, error)
 	// AwaitDurable returns when the present batches of a partition are durable.
 	AwaitDurable func(partition int) error
@@ -111,11 +111,7 @@ func (j *loadJob) endAttempt() {
 // page loads the next page.
 func (j *loadJob) page(size int) error {
 	if j.loader == nil {
-		limits := bulkload.DefaultLimits()
-		if j.o.Load.NewTable == nil {
-			limits = limits.WithoutTables()
-		}
-		loader, err := bulkload.Begin(j, j.o.Self, limits)
+		loader, err := bulkload.Begin(j, j.o.Self, bulkload.DefaultLimits())
 		if err != nil {
 			return err
 		}

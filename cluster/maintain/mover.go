@@ -57,19 +57,16 @@ func (s Moves) Idle(now time.Time) time.Duration {
 type MoverOptions struct {
 	Self object.NodeID
 	Node Node
-	// Rate limits the bytes that are copied or cleared in a second; 0 for no limit.
-	Rate int64
-	// Bandwidth replaces Rate by a limit that is shared with other transfers; it may be nil.
+	// Bandwidth limits the bytes that are copied or cleared. It is shared with other transfers.
 	Bandwidth *Bandwidth
-	// Report gives the keeper the node's progress. A report that is not taken is repeated. nil: the ring never changes.
+	// Report gives the keeper the node's progress. A report that is not taken is repeated. It is nil on a standalone node.
 	Report func(epoch.Progress) (taken bool)
 	// CatalogSettled reports whether the catalog has moved for an epoch too.
 	CatalogSettled func(ring.Epoch) bool
-	// Outbox must be empty before the node leaves. It may be nil.
+	// Outbox must be empty before the node leaves.
 	Outbox *outbox.Outbox
-	// Load may be nil if no ring is ever ring.Ring.Loading.
-	Load *LoadOptions
-	// Background is engine.Store.Background. It may be nil.
+	Load   LoadOptions
+	// Background is engine.Store.Background.
 	Background func() (yield func())
 }
 
@@ -133,15 +130,13 @@ type movingPartition struct {
 
 // NewMover returns a Mover.
 func NewMover(o MoverOptions) *Mover {
-	m := &Mover{o: o, wake: newSignal(), limit: bandwidthOr(o.Bandwidth, o.Rate), yield: yieldOf(o.Background)}
+	m := &Mover{o: o, wake: newSignal(), limit: o.Bandwidth, yield: o.Background()}
 	m.sources.o, m.sources.held = &m.o, map[loadID]*bulkload.Source{}
-	if o.Load != nil {
-		o.Load.Asks.Handle(ask.Load, m.sources.answer)
-	}
+	o.Load.Asks.Handle(ask.Load, m.sources.answer)
 	return m
 }
 
-// SetRate replaces MoverOptions.Rate or the rate of the shared Bandwidth, also for the partitions under way.
+// SetRate replaces the rate of the shared Bandwidth, also for the partitions under way.
 func (m *Mover) SetRate(rate int64) { m.limit.setRate(time.Now(), rate) }
 
 // Wake tells the Mover that something it waits for may have happened.

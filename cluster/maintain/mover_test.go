@@ -1,17 +1,29 @@
 package maintain
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
+	"github.com/rondokv/rondo/cluster/view/ask"
+	"github.com/rondokv/rondo/test/coretest"
 )
+
+// newTestMover gives a Mover the parts that its test does not look at.
+func newTestMover(t *testing.T, o MoverOptions) *Mover {
+	o.Bandwidth = cmp.Or(o.Bandwidth, NewBandwidth(0))
+	o.Outbox = coretest.NewOutbox(1, 0)
+	o.Load.Asks = ask.New(t.Context(), ask.Options{})
+	o.Background = func() func() { return func() {} }
+	return NewMover(o)
+}
 
 // A report that the keeper did not take is repeated. Otherwise no node would ever learn that a copy is done.
 func TestProgressIsReportedAgain(t *testing.T) {
 	full, taken := true, 0
-	m := NewMover(MoverOptions{CatalogSettled: func(ring.Epoch) bool { return false }, Report: func(epoch.Progress) bool {
+	m := newTestMover(t, MoverOptions{CatalogSettled: func(ring.Epoch) bool { return false }, Report: func(epoch.Progress) bool {
 		if !full {
 			taken++
 		}
@@ -28,7 +40,7 @@ func TestProgressIsReportedAgain(t *testing.T) {
 }
 
 func TestIdleTime(t *testing.T) {
-	m := NewMover(MoverOptions{})
+	m := newTestMover(t, MoverOptions{})
 	w, now := &m.work, time.Unix(1, 0)
 	for i, step := range []struct {
 		change  func()
@@ -54,7 +66,7 @@ func TestIdleTime(t *testing.T) {
 
 // 10 MB are left, and move at 1 MB a second. The time to go is right or unknown, also during and after a stall.
 func TestTimeToGo(t *testing.T) {
-	m := NewMover(MoverOptions{})
+	m := newTestMover(t, MoverOptions{})
 	w, now := &m.work, time.Unix(1, 0)
 	*w = work{epoch: 3, stage: ring.Copying, copies: make([]int, 10), done: 1, doneBytes: 1e6}
 	run := func(d time.Duration, rate uint64) time.Duration {
@@ -92,7 +104,7 @@ func TestProgressWaitsForCatalog(t *testing.T) {
 		t.Fatal(err)
 	}
 	settled := false
-	m := NewMover(MoverOptions{
+	m := newTestMover(t, MoverOptions{
 		Node: unserved{ring: r}, CatalogSettled: func(ring.Epoch) bool { return settled }, Report: func(epoch.Progress) bool { return true },
 	})
 	m.work = work{epoch: 3, stage: ring.Copying}

@@ -41,12 +41,10 @@ type Watch struct {
 	Repairing bool
 }
 
-// yieldOf returns the yield function for one goroutine. background may be nil.
-func yieldOf(background func() func()) (yield func()) {
-	if background == nil {
-		return func() {}
-	}
-	return background()
+// Tier is the storage tier of a node's store.
+type Tier interface {
+	// Outage returns why the tier is unreachable at present. It does not block.
+	Outage() error
 }
 
 func standalone(n Node) bool { return len(n.Ring().Members()) == 1 }

@@ -41,17 +41,15 @@ type RepairOptions struct {
 	Sync func() error
 	// Interval is how often each partition is repaired; 0 for only on request.
 	Interval time.Duration
-	// Rate limits the bytes that are copied in a second; 0 for no limit.
-	Rate int64
-	// Bandwidth replaces Rate by a limit that is shared with other transfers; it may be nil.
+	// Bandwidth limits the bytes that are copied. It is shared with other transfers.
 	Bandwidth *Bandwidth
 	// Cache reports whether some keys are a cache, whose dead rows are purged even while a member is down.
 	Cache func() bool
-	// Disks may be nil. A node that was recently full purges without waiting for rounds.
+	// Disks lets a node that was recently full purge without waiting for rounds.
 	Disks local.Disks
-	// BeforeMove may wait for the rows of a partition's next Move. The partition is not locked. It may be nil.
+	// BeforeMove may wait for the rows of a partition's next Move. The partition is not locked.
 	BeforeMove func(partition int)
-	// Background is engine.Store.Background. It may be nil.
+	// Background is engine.Store.Background.
 	Background func() (yield func())
 }
 
@@ -59,7 +57,7 @@ type RepairOptions struct {
 // the node's part in the rounds of other nodes. A round gets the replicas in sync and purges dead rows.
 type Repairer struct {
 	o        RepairOptions
-	auditor  *Auditor            // may be nil
+	auditor  *Auditor            // set by NewAuditor
 	copies   stdx.Recent[[]byte] // of localCopies
 	wake     signal
 	interval atomic.Int64 // a time.Duration
@@ -83,7 +81,7 @@ type Repairer struct {
 
 // NewRepairer returns a Repairer, which answers ask.Repair and ask.Copies.
 func NewRepairer(o RepairOptions) *Repairer {
-	r := &Repairer{o: o, wake: newSignal(), copied: byteCounts{}, limit: bandwidthOr(o.Bandwidth, o.Rate)}
+	r := &Repairer{o: o, wake: newSignal(), copied: byteCounts{}, limit: o.Bandwidth}
 	r.SetPace(o.Interval, r.limit.currentRate())
 	o.Asks.Handle(ask.Repair, r.answerRepair)
 	o.Asks.Handle(ask.Copies, r.answerCopies)
@@ -137,7 +135,7 @@ func (r *Repairer) requestsLeft() int {
 func (r *Repairer) auditIfRequested(partition int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.auditor != nil && slices.Contains(r.begun, partition) && !slices.Contains(r.auditing, partition) {
+	if slices.Contains(r.begun, partition) && !slices.Contains(r.auditing, partition) {
 		r.auditing = append(r.auditing, partition)
 		r.auditor.ask(partition, auditRepair)
 	}
@@ -172,9 +170,7 @@ func (r *Repairer) Run(ctx context.Context) {
 	defer others.Wait()
 	defer r.copies.Wait()
 	others.Go(func() { r.runCatchUp(ctx) })
-	if r.auditor != nil {
-		others.Go(func() { r.auditor.run(ctx) })
-	}
+	others.Go(func() { r.auditor.run(ctx) })
 	r.lastRound, r.due = make([]time.Time, r.o.Node.Ring().Partitions()), time.Now()
 	t := time.NewTimer(0)
 	defer t.Stop()
@@ -207,14 +203,12 @@ func (r *Repairer) Run(ctx context.Context) {
 // yielded is the time that it has left to commands.
 func (r *Repairer) stepActive(ctx context.Context) (busy bool, bytes uint64, yielded time.Duration) {
 	var unsynced []int
-	alone, yield := standalone(r.o.Node), yieldOf(r.o.Background)
+	alone, yield := standalone(r.o.Node), r.o.Background()
 	for _, i := range r.activePartitions() {
 		if ctx.Err() != nil {
 			return false, bytes, yielded
 		}
-		if r.o.BeforeMove != nil {
-			r.o.BeforeMove(i)
-		}
+		r.o.BeforeMove(i)
 		r.o.Node.Lock(i, func(p Partition) {
 			bytes += r.copied.since(i, p.Core().Stats().MovedBytesIn)
 			switch s := p.Core().Transfer(); {
@@ -303,7 +297,7 @@ func (r *Repairer) beginRounds(now time.Time) time.Duration {
 // beginPurges begins the purges of a node that is standalone or needs disk space.
 func (r *Repairer) beginPurges(now time.Time) {
 	n := r.o.Node
-	if now.Sub(r.lastPurge) < purgeInterval || !standalone(n) && (r.o.Disks == nil || !r.o.Disks.RecentlyFull()) {
+	if now.Sub(r.lastPurge) < purgeInterval || !standalone(n) && !r.o.Disks.RecentlyFull() {
 		return
 	}
 	r.lastPurge = now

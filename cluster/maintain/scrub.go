@@ -45,21 +45,20 @@ type ScrubOptions struct {
 	Files  Files
 	Asks   *ask.Exchange
 	Logger *slog.Logger
-	// Interval is how often all files are read; 0 for only on request. Rate limits the bytes read in a second; 0 for no limit.
+	// Interval is how often all files are read; 0 for only on request.
 	Interval time.Duration
-	Rate     int64
-	// CurrentRate, if set, replaces Rate at the beginning of each scrub.
-	CurrentRate func() int64
+	// Rate returns the limit on the bytes read in a second; 0 for no limit. It is called at the beginning of each scrub.
+	Rate func() int64
 	// Heal drops the rows of a span, to fetch them from the other owners. It returns false if that is not possible now.
 	Heal func(object.Span) (done bool, err error)
 	// Lost returns how many partitions have rows that are being fetched.
 	Lost func() uint64
-	// Rows are the rows in Files; nil: the node does not answer ask.Readable.
+	// Rows are the rows in Files.
 	Rows object.Rows
-	// TierOutage is that of cluster.Options. With a tier, Heal is called only for rows that all other owners can read, unless AcceptDataLoss is set.
-	TierOutage     func() error
+	// Tier is nil on a node without a tier. With a tier, Heal is called only for rows that all other owners can read, unless AcceptDataLoss is set.
+	Tier           Tier
 	AcceptDataLoss bool
-	// Resumable keeps the schedule and the position of scrubs across restarts; nil: a scrub begins within an hour of each start.
+	// Resumable keeps the schedule and the position of scrubs across restarts.
 	Resumable ResumableFiles
 }
 
@@ -85,15 +84,10 @@ type Scrubber struct {
 
 // NewScrubber returns a Scrubber, which answers ask.Scrub.
 func NewScrubber(o ScrubOptions) *Scrubber {
-	if o.Resumable == nil {
-		o.Resumable = forgetfulFiles{o.Files}
-	}
 	s := &Scrubber{o: o, wake: newSignal(), heal: newSignal(), save: newSignal()}
 	s.witness = witness{o: &s.o, damaged: s.HasDamage}
 	o.Asks.Handle(ask.Scrub, s.answer)
-	if o.Rows != nil {
-		o.Asks.Handle(ask.Readable, s.witness.answer)
-	}
+	o.Asks.Handle(ask.Readable, s.witness.answer)
 	return s
 }
 
@@ -134,11 +128,7 @@ func (s *Scrubber) runPasses(ctx context.Context) {
 		case <-t.C:
 		}
 		from := s.begin()
-		rate := s.o.Rate
-		if s.o.CurrentRate != nil {
-			rate = s.o.CurrentRate()
-		}
-		err := s.o.Resumable.ScrubFrom(ctx, rate, from, func(done, all int64, position uint64) {
+		err := s.o.Resumable.ScrubFrom(ctx, s.o.Rate(), from, func(done, all int64, position uint64) {
 			s.mu.Lock()
 			s.now.Done, s.now.All, s.record.Position = uint64(done), uint64(all), position
 			s.mu.Unlock()
@@ -257,7 +247,7 @@ func (s *Scrubber) healAll() {
 
 // healOne has a span replaced, if that is safe and possible now.
 func (s *Scrubber) healOne(d damage) (done bool, err error) {
-	if s.o.TierOutage == nil || s.o.AcceptDataLoss {
+	if s.o.Tier == nil || s.o.AcceptDataLoss {
 		return s.o.Heal(d.Span)
 	}
 	began := time.Now()

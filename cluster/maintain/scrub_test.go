@@ -68,7 +68,7 @@ func (l scrubLife) run(ctx context.Context, f *slowFiles, kill bool) Scrub {
 	f.reads, f.killed, f.damaged = 0, false, l.rotten
 	o := ScrubOptions{
 		Self: 1, Files: f, Resumable: f, Asks: ask.New(ctx, ask.Options{}), Logger: slog.New(slog.DiscardHandler), Interval: 2 * time.Hour,
-		Heal: func(object.Span) (bool, error) { return l.healed, nil }, Lost: func() uint64 { return 0 },
+		Heal: func(object.Span) (bool, error) { return l.healed, nil }, Lost: func() uint64 { return 0 }, Rate: func() int64 { return 0 },
 	}
 	if l.restored {
 		o.Self++

@@ -27,15 +27,6 @@ type ResumableFiles interface {
 	SaveRecord(record []byte) error
 }
 
-// forgetfulFiles are the ResumableFiles of a store that keeps no record.
-type forgetfulFiles struct{ files Files }
-
-func (f forgetfulFiles) ScrubFrom(ctx context.Context, rate int64, _ uint64, progress func(done, all int64, position uint64), found func(object.Span)) error {
-	return f.files.Scrub(ctx, rate, false, func(done, all int64) { progress(done, all, 0) }, found)
-}
-func (forgetfulFiles) LoadRecord() ([]byte, error) { return nil, nil }
-func (forgetfulFiles) SaveRecord([]byte) error     { return nil }
-
 // scrubRecord is the schedule of a store's scrubs. It is saved as JSON.
 type scrubRecord struct {
 	// Node tells a restored store, which has a new id, from its original.

@@ -142,7 +142,7 @@ func (r *Rows) addMerged(slot object.Slot, rows []wire.Row, why wire.Reason) {
 			last = rows[i].Bytes
 		}
 	}
-	if r.warmer.PackedHead != nil && len(r.keys) == first+1 {
+	if r.tiered && len(r.keys) == first+1 {
 		r.SkipHead(first, tombstoneOf(last))
 	}
 }

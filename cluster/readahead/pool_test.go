@@ -18,6 +18,7 @@ import (
 type blockedDisk struct {
 	open   chan struct{}
 	misses int64
+	heads  func(key []byte) (object.KeyRow, int) // nil: no key has a head
 }
 
 func (d *blockedDisk) Misses() int64       { return d.misses }
@@ -25,6 +26,13 @@ func (*blockedDisk) Fetch(key []byte) bool { return bytes.Contains(key, []byte("
 func (*blockedDisk) WatchScan(scan func()) { scan() }
 
 func (*blockedDisk) WaitsForTier() bool { return false }
+
+func (d *blockedDisk) PackedHead(key []byte) (object.KeyRow, int) {
+	if d.heads == nil {
+		return object.KeyRow{}, 0
+	}
+	return d.heads(key)
+}
 
 func (d *blockedDisk) Warm(key []byte) bool {
 	if d.Fetch(key) {
@@ -186,7 +194,7 @@ func TestRowIsFetchedUnlessItsHeadSuffices(t *testing.T) {
 				disk := &blockedDisk{open: make(chan struct{})}
 				w := New(disk, object.Secret{})
 				w.UseTier(hangingTier{}, nil)
-				w.PackedHead = expiringHead
+				disk.heads = expiringHead
 				var running sync.WaitGroup
 				var delivered atomic.Bool
 				taken := NewPool(w, 64, &running, func(object.NodeID, wire.Message) { delivered.Store(true) }).Take(2, c.message, nil, busy)
@@ -206,7 +214,7 @@ func TestTakeAsksNoBusyStoreForHeads(t *testing.T) {
 		disk := &blockedDisk{open: make(chan struct{})}
 		w := New(disk, object.Secret{})
 		w.UseTier(hangingTier{}, nil)
-		w.PackedHead = func(key []byte) (object.KeyRow, int) {
+		disk.heads = func(key []byte) (object.KeyRow, int) {
 			<-disk.open // a deadlock, if Take is the caller
 			return expiringHead(key)
 		}

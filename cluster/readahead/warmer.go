@@ -13,6 +13,7 @@ import (
 )
 
 // Disk is the part of a store that knows which rows are in memory. Its methods may be called at any time, also during a write of the key.
+// Without a tier, Fetch and Warm also get the keys of heads: see object.HeadPrefix.
 type Disk interface {
 	// Misses returns how many Gets have waited for the disk. It is called for each operation.
 	Misses() int64
@@ -24,6 +25,8 @@ type Disk interface {
 	WatchScan(scan func())
 	// WaitsForTier reports whether any goroutine reads from a storage tier. If not, a slow read has another cause, such as a busy processor.
 	WaitsForTier() bool
+	// PackedHead is a rows.PackedHead. Only a store with a tier has such heads.
+	PackedHead(key []byte) (head object.KeyRow, packBytes int)
 }
 
 const (
@@ -41,10 +44,6 @@ const (
 
 // Warmer brings the rows of operations into memory. It is safe for concurrent use.
 type Warmer struct {
-	// PackedHead may be set together with UseTier.
-	PackedHead func(key []byte) (head object.KeyRow, packBytes int)
-	// StringHeads may be set before any call, if steps load heads and the Disk takes their keys.
-	StringHeads bool
 	// Defers reports whether an overwrite of a key leaves the former row unread at present. It may be replaced before any call.
 	Defers func(name []byte) bool
 
@@ -59,7 +58,7 @@ type Warmer struct {
 	idle    sync.Pool    // of *Rows
 }
 
-// New returns a Warmer. With a nil disk it is never cold.
+// New returns a Warmer.
 func New(disk Disk, secret object.Secret) *Warmer {
 	return &Warmer{disk: disk, secret: secret, Defers: func([]byte) bool { return false }}
 }
@@ -75,10 +74,7 @@ func (w *Warmer) Tiered() bool { return w.tiered != nil }
 
 // HeadExpiry returns the expiry in the PackedHead of a key row; zero if there is no such head.
 func (w *Warmer) HeadExpiry(key []byte) object.Expiry {
-	if w.PackedHead == nil {
-		return object.Expiry{}
-	}
-	head, _ := w.PackedHead(key)
+	head, _ := w.disk.PackedHead(key)
 	return head.Expiry
 }
 
@@ -91,9 +87,6 @@ func (w *Warmer) ExpectStrings() {
 
 // Cold reports whether reads have lately waited for the disk, or may wait for a tier. Only then is warming worth its cost.
 func (w *Warmer) Cold() bool {
-	if w.disk == nil {
-		return false
-	}
 	if misses := w.disk.Misses(); misses != w.misses.Load() {
 		w.misses.Store(misses)
 		w.left.Store(coolAfter)
@@ -260,7 +253,7 @@ func (r *Rows) AddKeyRow(slot object.Slot, ref object.KeyRef, headSuffices bool)
 
 // Prefix returns what precedes the engine key of a key row when it is read ahead.
 func (w *Warmer) Prefix(headSuffices bool) string {
-	if headSuffices && w.StringHeads {
+	if headSuffices && !w.Tiered() {
 		return object.HeadPrefix
 	}
 	return ""
@@ -309,14 +302,14 @@ type headLoad struct {
 // SkipHead lets Fetch drop the only row from position first on, if the step will load its head instead. clears is the step's
 // rows.Scratch.Clears. SkipHead does not ask the store.
 func (r *Rows) SkipHead(first int, clears object.Stamp) {
-	if r.warmer.PackedHead != nil && len(r.keys) == first+1 && clears.HLC != 0 {
+	if r.tiered && len(r.keys) == first+1 && clears.HLC != 0 {
 		r.heads = append(r.heads, headLoad{first, clears})
 	}
 }
 
 func (r *Rows) dropHeads() {
 	for _, h := range slices.Backward(r.heads) {
-		head, packBytes := r.warmer.PackedHead(r.keys[h.index])
+		head, packBytes := r.warmer.disk.PackedHead(r.keys[h.index])
 		k := object.KeyState{Row: head}
 		k.Look(object.HLCOf(head.Expiry.At + 1)) // a stamp that covers the expiry comes from a clock that has passed it
 		if packBytes > 0 && rows.HeadSuffices(&k, h.clears) {

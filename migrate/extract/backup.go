@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,10 @@ import (
 	"github.com/rondokv/rondo/backup/merge"
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/keyspace/conflict"
+	"github.com/rondokv/rondo/cluster/outbox"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/engine/upgrade"
@@ -90,8 +95,13 @@ func (b *Backup) start(partitionSlots int) (err error) {
 		b.layout = command.Layout(binary.BigEndian.Uint16(layout))
 	}
 	id, inc, secret := b.store.Identity()
+	log := slog.New(slog.DiscardHandler)
 	b.core, err = cluster.NewNode(cluster.Options{
-		Store: b.store, ID: id, Inc: inc, Secret: secret, Ceiling: b.store.Ceiling(), RaiseCeiling: b.store.RaiseCeiling,
+		Store: b.store, Engine: engine.NewAdapter(b.store), Deferrer: engine.Deferrer{Store: b.store}, CacheSpace: engine.NewCacheSpace(b.store),
+		ID: id, Inc: inc, Secret: secret, Ceiling: b.store.Ceiling(), RaiseCeiling: b.store.RaiseCeiling,
+		KeepClock: func([]byte) error { return nil }, // the store is never opened again
+		Logger:    log, Conflicts: conflict.NewMonitor(nil, log), Outbox: outbox.New(id, b.store.Ceiling()), Questions: func(*ask.Exchange) {},
+		Disks: local.NoReserve{}, HasRoom: func(int) bool { return true },
 		SlotsPerPartition: partitionSlots, Timeout: 10 * time.Minute,
 	})
 	return err

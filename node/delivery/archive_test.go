@@ -18,6 +18,7 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/test/clustertest"
 )
 
 // uploader is the archive of a standalone node. The test moves its clock, and runs its steps.
@@ -36,9 +37,10 @@ func newUploader(t *testing.T, location string) *uploader {
 	u.must(err)
 	t.Cleanup(func() { u.must(store.Close()) })
 	o := cluster.Options{Store: store, Logger: slog.New(slog.DiscardHandler), RaiseCeiling: store.RaiseCeiling, SlotsPerPartition: 1024}
+	o.Engine, o.Deferrer = engine.NewAdapter(store), engine.Deferrer{Store: store}
 	o.ID, o.Inc, o.Secret = store.Identity()
 	o.Now = func() time.Time { return time.Unix(1_800_000_000+u.seconds.Load(), 0) }
-	core, err := cluster.NewNode(o)
+	core, err := cluster.NewNode(clustertest.Complete(o))
 	u.must(err)
 	t.Cleanup(func() { core.Close() })
 	u.node, u.id = Node{Core: core, Store: store, Log: o.Logger}, o.ID

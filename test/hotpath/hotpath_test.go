@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/command/corecmd"
+	"github.com/rondokv/rondo/test/clustertest"
 )
 
 type op struct {
@@ -52,10 +53,11 @@ func open(b *testing.B) *cluster.Node {
 func start(b *testing.B, store *engine.Store) *cluster.Node {
 	b.Helper()
 	id, inc, secret := store.Identity()
-	n, err := cluster.NewNode(cluster.Options{
-		Store: store, ID: id, Inc: inc, Secret: secret, Ceiling: store.Ceiling(), RaiseCeiling: store.RaiseCeiling,
+	n, err := cluster.NewNode(clustertest.Complete(cluster.Options{
+		Store: store, Engine: engine.NewAdapter(store), Deferrer: engine.Deferrer{Store: store},
+		ID: id, Inc: inc, Secret: secret, Ceiling: store.Ceiling(), RaiseCeiling: store.RaiseCeiling,
 		SlotsPerPartition: 16,
-	})
+	}))
 	if err != nil {
 		b.Fatal(err)
 	}

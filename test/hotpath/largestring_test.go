@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/command/corecmd"
+	"github.com/rondokv/rondo/test/clustertest"
 )
 
 // countingStore counts the reads of large rows.
@@ -44,10 +45,10 @@ func (o *textOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 
 func TestLargeStringIsReadOnce(t *testing.T) {
 	store := &countingStore{Store: openStore(t)}
-	n, err := cluster.NewNode(cluster.Options{
+	n, err := cluster.NewNode(clustertest.Complete(cluster.Options{
 		Store: store, ID: 1, Inc: 1, SlotsPerPartition: 1024, RaiseCeiling: store.RaiseCeiling,
-		LongRowVersion: engine.NewLongVersions(store.Store).Of, LargeStringBytes: 5 << 20, Timeout: 5 * time.Minute,
-	})
+		Engine: engine.NewAdapter(store.Store), Deferrer: engine.Deferrer{Store: store.Store}, LargeStringBytes: 5 << 20, Timeout: 5 * time.Minute,
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/command/corecmd"
+	"github.com/rondokv/rondo/test/clustertest"
 )
 
 // listedNode is a standalone node that knows its keys, and counts the reads of its listings.
@@ -36,18 +37,26 @@ const (
 func newListedNode(t *testing.T, store *engine.Store) *listedNode {
 	n := &listedNode{t: t, table: corecmd.NewTable(command.Limits{MaxString: 1 << 30}), keys: [2]map[string]bool{{}, {}}}
 	var err error
-	n.Node, err = cluster.NewNode(cluster.Options{
+	n.Node, err = cluster.NewNode(clustertest.Complete(cluster.Options{
 		Store: store, ID: 1, Inc: 1, SlotsPerPartition: listedSlots / listedPartitions, RaiseCeiling: store.RaiseCeiling, Timeout: 5 * time.Minute,
-		ReadRange: func(lo, hi []byte, read func(object.Scanner) error) error {
-			n.ranges++
-			return store.ReadRange(lo, hi, func(rows object.Scanner) error { return read(meteredRows{rows, &n.bytesRead}) })
-		},
-	})
+		Engine: meteredRanges{engine.NewAdapter(store), n}, Deferrer: engine.Deferrer{Store: store},
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
 	return n
+}
+
+// meteredRanges counts the ranges and the bytes that a node reads.
+type meteredRanges struct {
+	cluster.Engine
+	node *listedNode
+}
+
+func (m meteredRanges) ReadRange(lo, hi []byte, read func(object.Scanner) error) error {
+	m.node.ranges++
+	return m.Engine.ReadRange(lo, hi, func(rows object.Scanner) error { return read(meteredRows{rows, &m.node.bytesRead}) })
 }
 
 type meteredRows struct {

@@ -96,3 +96,25 @@ func (d *Deferrer) Settler(func() float64) (yield func()) {
 
 // Rest returns 0.
 func (*Deferrer) Rest(int, float64) time.Duration { return 0 }
+
+// WarmDeferrer is the keycount.Deferrer of a store whose rows never count as cold, so no overwrite is deferred.
+type WarmDeferrer struct {
+	*Deferrer
+	rows object.Scanner
+}
+
+// NewWarmDeferrer returns the WarmDeferrer of a store without deferred rows.
+func NewWarmDeferrer(rows object.Scanner) WarmDeferrer {
+	return WarmDeferrer{&Deferrer{Fast: true}, rows}
+}
+
+// Cold returns false.
+func (WarmDeferrer) Cold() bool { return false }
+
+// Deferral finds no deferred row.
+func (WarmDeferrer) Deferral(_, _ []byte) (object.Deferral, error) { return object.Deferral{}, nil }
+
+// ScanStored scans the rows.
+func (d WarmDeferrer) ScanStored(lo, hi []byte, fn func(key, row []byte) bool) error {
+	return d.rows.Scan(lo, hi, fn)
+}

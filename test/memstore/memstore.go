@@ -83,6 +83,7 @@ func (s *Store) ApplyWithNext(ws []object.Write) {
 func (s *Store) ApplyFreeing(ws []object.Write) (object.Commit, error) { return s.Apply(ws) }
 
 func cloned(ws []object.Write) []object.Write {
+	ws = Unbundled(ws)
 	out := make([]object.Write, len(ws))
 	for i, w := range ws {
 		out[i] = object.Write{Key: bytes.Clone(w.Key), Row: bytes.Clone(w.Row), End: bytes.Clone(w.End)}

@@ -11,14 +11,17 @@ var errTable = errors.New("memstore: the rows of a table do not ascend, or their
 
 // table implements object.Table.
 type table struct {
-	s    *Store
-	rows []object.Write
+	tableRows
+	s *Store
 }
+
+// tableRows collects the rows of a table.
+type tableRows struct{ rows []object.Write }
 
 // NewTable begins a table that the store can ingest.
 func (s *Store) NewTable() (object.Table, error) { return &table{s: s}, nil }
 
-func (t *table) Add(key, row []byte) error {
+func (t *tableRows) Add(key, row []byte) error {
 	if n := len(t.rows); n > 0 && bytes.Compare(t.rows[n-1].Key, key) >= 0 {
 		return errTable
 	}
@@ -50,4 +53,4 @@ func (t *table) Ingest() error {
 	return nil
 }
 
-func (t *table) Close() { t.rows = nil }
+func (t *tableRows) Close() { t.rows = nil }

@@ -22,6 +22,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/test/clustertest"
 	"github.com/rondokv/rondo/test/memnet"
 	"github.com/rondokv/rondo/test/memstore"
 	"github.com/rondokv/rondo/test/testenv"
@@ -161,12 +162,13 @@ func StartCluster(t testing.TB, opt ClusterOptions, change ...func(*server.Optio
 			Batch: server.Batch, SyncTransactions: func() bool { return true },
 
 			Errors: server.StoreErrors(storeError), HasRoom: w.hasRoom, Timeout: cmp.Or(opt.Timeout, operationTimeout()),
-			Sickness: opt.Sickness, Writable: func() error { return nil },
+			Sickness: opt.Sickness,
 		}
+		o.Disks = fullDisks{o.ID, w.WriteErrors}
 		if opt.ChangeNode != nil {
 			opt.ChangeNode(&o)
 		}
-		n, err := cluster.NewNode(o)
+		n, err := cluster.NewNode(clustertest.Complete(o))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/script"
+	"github.com/rondokv/rondo/test/clustertest"
 	"github.com/rondokv/rondo/test/memstore"
 	"github.com/rondokv/rondo/test/testenv"
 	"github.com/rondokv/rondo/test/testseed"
@@ -75,10 +76,10 @@ func NewServer(t testing.TB, change ...func(*server.Options)) *Server {
 func NewServerOver(t testing.TB, over func(*FailingStore) cluster.Store, change ...func(*server.Options)) *Server {
 	t.Helper()
 	store := &FailingStore{Locked: memstore.WithLock(memstore.New())}
-	node, err := cluster.NewNode(cluster.Options{
+	node, err := cluster.NewNode(clustertest.Complete(cluster.Options{
 		Store: over(store), ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: NarrowSlots(), Timeout: operationTimeout(),
 		RaiseCeiling: func(object.HLC) error { return nil }, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Lifetime: lifetimeOfCached,
-	})
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}

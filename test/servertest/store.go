@@ -58,6 +58,20 @@ func (b brokenStore) ApplyFreeing(ws []object.Write) (object.Commit, error) {
 	return b.Apply(ws)
 }
 
+// fullDisks implements local.Disks. Every node knows at once whose disk is full.
+type fullDisks struct {
+	self   object.NodeID
+	errors []atomic.Pointer[error] // Cluster.WriteErrors
+}
+
+func (d fullDisks) Full(id object.NodeID) bool {
+	why := d.errors[id-1].Load()
+	return why != nil && errors.Is(*why, ErrDiskFull)
+}
+
+func (d fullDisks) RecentlyFull() bool { return d.Full(d.self) }
+func (fullDisks) CanCatchUp() bool     { return true }
+
 // ErrDiskFull in Cluster.WriteErrors makes the disk of a node full.
 var ErrDiskFull = errors.New("the disk is full")
 
@@ -111,6 +125,7 @@ func (s meteredStore) Get(dst, key []byte) ([]byte, error) {
 }
 
 func (s meteredStore) Apply(ws []object.Write) (object.Commit, error) {
+	ws = memstore.Unbundled(ws)
 	if s.uncompacted {
 		ws = slices.Clone(ws)
 	}

@@ -210,6 +210,18 @@ type Disks interface {
 	CanCatchUp() bool
 }
 
+// NoReserve is the Disks of stores that keep no reserve. Such a store never counts as full.
+type NoReserve struct{}
+
+// Full returns false.
+func (NoReserve) Full(object.NodeID) bool { return false }
+
+// RecentlyFull returns false.
+func (NoReserve) RecentlyFull() bool { return false }
+
+// CanCatchUp returns true.
+func (NoReserve) CanCatchUp() bool { return true }
+
 // Checkpoints is the node's rollback.Detector, which all partitions share. Rounds call it from within a step, so no method may wait. A round
 // repeats a call until it returns true.
 type Checkpoints interface {

@@ -41,7 +41,7 @@ func TestTarget(t *testing.T) {
 		counts, disk := new(keyspace.Counts), &fixedDisk{limit: tc.disk}
 		counts.Add(0, 0, keyspace.Tally{Keys: 1, Bytes: tc.own})
 		counts.Add(1, 3, keyspace.Tally{Keys: 1, Bytes: tc.others})
-		e := New(Options{Node: leadsSlotZero{}, Counts: counts, Disk: disk})
+		e := New(Options{Node: leadsSlotZero{}, Counts: counts, Disk: disk, Exempt: noDatabases})
 		got := e.target(&parsedLimit{Limit: Limit{Bytes: tc.maxMemory}, policy: tc.policy})
 		if got != tc.want || disk.released != (tc.want == 0) {
 			t.Errorf("%s: the target is %d, want %d; released: %v", tc.name, got, tc.want, disk.released)
@@ -52,7 +52,7 @@ func TestTarget(t *testing.T) {
 func TestWritersWaitForTheDiskWhileThereIsHope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &fixedDisk{limit: 1, short: true}
-		e := New(Options{Counts: new(keyspace.Counts), Disk: disk})
+		e := New(Options{Counts: new(keyspace.Counts), Disk: disk, Exempt: noDatabases})
 		wantWait := func(when string, want time.Duration) {
 			t.Helper()
 			e.disk.follow(true)

@@ -41,10 +41,10 @@ type Options struct {
 	Now               func() object.HLC
 	Logger            *slog.Logger
 	Secret            object.Secret
-	Cluster           Cluster // nil: the node is standalone
-	// Disk lets a filling disk cause eviction; nil: only Limit.Bytes does.
+	Cluster           Cluster
+	// Disk lets a filling disk cause eviction. It is nil on a node with a tier, which frees the disk by itself.
 	Disk Disk
-	// MayEvict reports whether a key can be evicted while replicas are down; nil: any key can. It is asked only after evictions have failed.
+	// MayEvict reports whether a key can be evicted while replicas are down. It is asked only after evictions have failed.
 	MayEvict func(object.RowKey) bool
 	// Workers is how many goroutines Node.Remove can use. A batch has up to WorkerKeys victims for each. 0: one.
 	Workers int
@@ -53,7 +53,7 @@ type Options struct {
 	// NameBytes limits the names that are kept for sampling, of keys with and without an expiry each. At the limit, a partition that adds a
 	// name loses all its names, and is sampled from the store. 0: 12 MB.
 	NameBytes int64
-	// Exempt returns the databases whose keys neither count nor are evicted; nil: none. Any goroutine may call it.
+	// Exempt returns the databases whose keys neither count nor are evicted. Any goroutine may call it.
 	Exempt func() object.DBSet
 }
 
@@ -62,23 +62,16 @@ const WorkerKeys = 64
 
 func (o *Options) maxBatch() int { return max(o.Workers, 1) * WorkerKeys }
 
-func (o *Options) exempt() object.DBSet {
-	if o.Exempt == nil {
-		return 0
-	}
-	return o.Exempt()
-}
-
 // bytes returns the size of the data that the limit applies to.
-func (o *Options) bytes() int64 { return o.Counts.BytesOutside(o.exempt()) }
+func (o *Options) bytes() int64 { return o.Counts.BytesOutside(o.Exempt()) }
 
 // hasKeys reports whether a database has keys that the limit applies to.
-func (o *Options) hasKeys(db uint8) bool { return o.Counts.Keys(db) > 0 && !o.exempt().Has(db) }
+func (o *Options) hasKeys(db uint8) bool { return o.Counts.Keys(db) > 0 && !o.Exempt().Has(db) }
 
 // spares reports whether the engine key of a row is in an exempt database.
 func (o *Options) spares(key []byte) bool {
 	_, db, _ := object.ParseScanKey(key)
-	return o.exempt().Has(db)
+	return o.Exempt().Has(db)
 }
 
 // Evictor keeps the data within the limit. Its methods may be called concurrently, and with a partition's mutex held, except Run and Throttle.
@@ -184,7 +177,7 @@ func (e *Evictor) Wake() {
 
 // Resized must be called after each write that changes the size of the data, with the new size.
 func (e *Evictor) Resized(bytes int64) {
-	if e.o.exempt() != 0 {
+	if e.o.Exempt() != 0 {
 		bytes = e.o.bytes()
 	}
 	if at := e.wakeAt.Load(); at == 0 || bytes <= at {
@@ -282,7 +275,7 @@ var errNoneAdmitted = errors.New("the keys to evict lack a majority of their rep
 
 // admits reports whether a sampled key may become a victim. Idle keys that cannot be evicted would otherwise take the place of all others.
 func (e *Evictor) admits(key []byte) bool {
-	if !e.choosy || e.o.MayEvict == nil {
+	if !e.choosy {
 		return true
 	}
 	rk, err := object.ParseRowKey(key)

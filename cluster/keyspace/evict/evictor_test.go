@@ -1,10 +1,16 @@
 package evict
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+func noDatabases() object.DBSet { return 0 }
 
 // Without a limit new keys do not wake the evictor.
 func TestNoLimitNoWake(t *testing.T) {
-	e := New(Options{})
+	e := New(Options{Exempt: noDatabases})
 	e.setThresholds(0, 0)
 	for i := range int64(1000) {
 		e.Resized(i)

@@ -56,7 +56,7 @@ func TestRunAgesUses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const week = 7 * 24 * time.Hour
 		now := func() object.HLC { return object.HLCOf(time.Now().UnixMilli()) }
-		e, key := New(Options{Now: now}), make([]byte, object.ScanKeyLen)
+		e, key := New(Options{Now: now, Exempt: noDatabases}), make([]byte, object.ScanKeyLen)
 		e.uses.Store(newUses(1, false, 0))
 		e.Changed(key, true, now())
 		go e.Run(t.Context())

@@ -30,7 +30,7 @@ func TestIndexIsSampledEvenly(t *testing.T) {
 		t.Fatal(err)
 	}
 	counts.Add(0, 1, keyspace.Tally{Keys: keys, Expires: keys})
-	s := sampler{o: &Options{Node: primaryOfAll{}, Counts: counts, Rows: store, SlotsPerPartition: 16}, primary: true}
+	s := sampler{o: &Options{Node: primaryOfAll{}, Counts: counts, Rows: store, SlotsPerPartition: 16, Exempt: noDatabases}, primary: true}
 	s.fill()
 	seen := map[int64]bool{}
 	for range parts {

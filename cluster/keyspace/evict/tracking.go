@@ -25,7 +25,7 @@ func (e *Evictor) Used(all []Use, slotOf func(object.KeyRef) object.Slot) {
 	if uses == nil {
 		return
 	}
-	if e.o.Cluster == nil || e.o.Cluster.Alone() {
+	if e.o.Cluster.Alone() {
 		now := ticksOf(e.o.Now())
 		for _, use := range all {
 			e.noteOf(use).recordIn(uses, now)

@@ -45,8 +45,8 @@ type Options struct {
 	Left      object.Rows // cluster.Store.Left
 	Logger    *slog.Logger
 	Partition func(number int) Partition
-	// Deferrer is nil if the store has no deferred rows. MayDefer reports whether the node can do with counts that lack recent writes.
-	Deferrer Deferrer
+	Deferrer  Deferrer
+	// MayDefer reports whether the node can do with counts that lack recent writes.
 	MayDefer func() bool
 
 	// The receivers of each batch's results:
@@ -100,9 +100,7 @@ func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 		}
 	}
 	k.addCounting(0) // marks the counts as complete if no partition is counting
-	if o.Deferrer != nil {
-		o.Deferrer.Follow(o.Counts.Deferred.InSlot)
-	}
+	o.Deferrer.Follow(o.Counts.Deferred.InSlot)
 	return k
 }
 
@@ -222,16 +220,10 @@ type host struct{ *Counter }
 func (h host) Get(dst, key []byte) ([]byte, error) { return h.o.Left.Get(dst, key) }
 
 func (h host) Scan(lo, hi []byte, fn func(key, row []byte) bool) error {
-	if h.o.Deferrer != nil {
-		return h.o.Deferrer.ScanStored(lo, hi, fn)
-	}
-	return h.o.Left.Scan(lo, hi, fn)
+	return h.o.Deferrer.ScanStored(lo, hi, fn)
 }
 
 func (h host) Deferral(buf, key []byte) (object.Deferral, error) {
-	if h.o.Deferrer == nil {
-		return object.Deferral{}, nil
-	}
 	return h.o.Deferrer.Deferral(buf, key)
 }
 

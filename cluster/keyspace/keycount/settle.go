@@ -80,9 +80,6 @@ func (k *Counter) mostDeferred() int64 {
 
 // DeferredLimit returns how many deferred rows the node may have at present.
 func (k *Counter) DeferredLimit() int64 {
-	if k.o.Deferrer == nil {
-		return promptLimit
-	}
 	was := k.allowed.Load()
 	allowed := nextAllowance(was, k.o.Counts.Deferred.Rows(), k.mostDeferred(), k.o.Deferrer.Queues())
 	k.allowed.CompareAndSwap(was, allowed) // a concurrent result is as good
@@ -102,7 +99,7 @@ func (k *Counter) backlog() float64 {
 
 // Defers reports whether overwrites of keys that are not in memory are deferred at present. It does not block.
 func (k *Counter) Defers() bool {
-	if k.o.Deferrer == nil || !k.o.Deferrer.Cold() || !k.o.MayDefer() || k.scanning.Load() > 0 {
+	if !k.o.Deferrer.Cold() || !k.o.MayDefer() || k.scanning.Load() > 0 {
 		return false
 	}
 	rows := k.o.Counts.Deferred.Rows()
@@ -193,9 +190,6 @@ func (k *Counter) SettleAllLocked() bool {
 
 // Settle settles deferred rows until ctx ends.
 func (k *Counter) Settle(ctx context.Context) {
-	if k.o.Deferrer == nil {
-		return
-	}
 	var met sync.WaitGroup
 	defer met.Wait()
 	met.Go(func() { k.settleMet(ctx) })

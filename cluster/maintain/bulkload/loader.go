@@ -3,7 +3,6 @@ package bulkload
 import (
 	"bytes"
 	"errors"
-	"math"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
@@ -41,11 +40,6 @@ type Limits struct {
 
 // DefaultLimits returns the limits of a real node.
 func DefaultLimits() Limits { return Limits{MinTable: 4 << 20, MaxTable: 64 << 20, Batch: 64 << 10} }
-
-// WithoutTables returns the limits for a store that cannot ingest tables.
-func (l Limits) WithoutTables() Limits {
-	return Limits{MinTable: math.MaxInt, MaxTable: l.MinTable, Batch: l.Batch}
-}
 
 // Loader is one attempt to load a partition. After an error it must be closed, and a new Loader resumes at the stored position. It is not safe for
 // concurrent use.

@@ -29,9 +29,6 @@ type Busy struct {
 	send   func(object.NodeID, wire.Message) bool
 	stall  func() time.Duration
 
-	// Applies must see every batch of a step. It is nil if the store reports its own stalls.
-	Applies *Applies
-
 	self    atomic.Bool  // this node is busy
 	stalled atomic.Int64 // the timing.Time until which AnyStall is true
 
@@ -45,14 +42,8 @@ type Busy struct {
 }
 
 // NewBusy returns a tracker that notifies the other members with send. stall returns the age of the store's write stall, or 0.
-// If stall is nil, Applies detects the stalls.
 func NewBusy(v *view.View, t *view.Ticker, send func(object.NodeID, wire.Message) bool, stall func() time.Duration) *Busy {
-	b := &Busy{view: v, ticker: t, send: send, stall: stall, stalls: make(map[object.NodeID]timing.Time)}
-	if stall == nil {
-		b.Applies = new(Applies)
-		b.stall = b.Applies.stall
-	}
-	return b
+	return &Busy{view: v, ticker: t, send: send, stall: stall, stalls: make(map[object.NodeID]timing.Time)}
 }
 
 // BusyStep is a large step of this node. It is kept until it has ended and is due.
@@ -257,33 +248,4 @@ func (b *Busy) AnyWithin(d time.Duration) bool {
 		}
 	}
 	return false
-}
-
-// Applies detects the write stalls of a store that does not report them. A stall is a time in which batches wait and the store takes none.
-type Applies struct {
-	waiting  atomic.Int32
-	returned atomic.Bool // since the last call of stall
-	began    time.Time   // when stall first saw the present stall; zero: there is none
-}
-
-// Begin records that a batch waits for the store.
-func (a *Applies) Begin() { a.waiting.Add(1) }
-
-// End records that the store has taken or refused that batch.
-func (a *Applies) End() {
-	a.returned.Store(true)
-	a.waiting.Add(-1)
-}
-
-// stall returns the age of the present stall, or 0. Only the ticker calls it.
-func (a *Applies) stall() time.Duration {
-	returned := a.returned.Swap(false)
-	if a.waiting.Load() == 0 {
-		a.began = time.Time{}
-		return 0
-	}
-	if returned || a.began.IsZero() {
-		a.began = time.Now()
-	}
-	return max(1, time.Since(a.began))
 }

@@ -32,13 +32,17 @@ type MonitorOptions struct {
 	LogWrite func() time.Duration // sickness.Vitals.Log
 	Probe    func()               // makes an idle node do the write that Sync times
 	Busy     func() bool          // whether this node works on a large operation
-	// TierOutage and ProbeTier are those of cluster.Options, and may be nil.
-	TierOutage func() error
-	ProbeTier  func()
+	Tier     Tier                 // nil on a node without a tier
 	// Lacks reports whether this node knows of writes that a peer has missed.
 	Lacks    func(object.NodeID) bool
 	Announce func(sickness.State)
 	CPUTime  func() (time.Duration, bool) // nil: that of the process
+}
+
+// Tier is cluster.Tier.
+type Tier interface {
+	Outage() error
+	Probe()
 }
 
 // Monitor judges its node once in each sickness.Interval.
@@ -63,8 +67,8 @@ func NewMonitor(o MonitorOptions) *Monitor {
 	// Inline, because a busy node refuses other questions. Its peers would then take their own load for a sickness.
 	o.Asks.HandleInline(ask.Vitals, func(from object.NodeID, h wire.Header, body []byte) {
 		o.Probe()
-		if parseFlag(body) && o.ProbeTier != nil {
-			o.ProbeTier()
+		if parseFlag(body) && o.Tier != nil {
+			o.Tier.Probe()
 		}
 		v := *m.recent.Load()
 		v.Full, v.Sync, v.Log = o.Writable() != nil, max(v.Sync, o.Sync()), max(v.Log, o.LogWrite())
@@ -115,7 +119,7 @@ func (m *Monitor) sample(ctx context.Context) (s sickness.Sample) {
 }
 
 func (m *Monitor) tier() sickness.Tier {
-	if m.o.TierOutage != nil && m.o.TierOutage() != nil {
+	if m.o.Tier != nil && m.o.Tier.Outage() != nil {
 		return sickness.TierDown
 	}
 	return sickness.TierUp
@@ -166,11 +170,8 @@ const validFor = 1500 * time.Millisecond
 // longestEcho keeps one long stall from looking like a hanging disk after it has ended.
 const longestEcho = 500 * time.Millisecond
 
-// Timed returns write, timed by w. It returns nil for nil.
+// Timed returns write, timed by w.
 func Timed[T any](w *Stopwatch, write func(T) error) func(T) error {
-	if write == nil {
-		return nil
-	}
 	return func(v T) error {
 		w.mu.Lock()
 		w.began = time.Now()

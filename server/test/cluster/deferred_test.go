@@ -47,9 +47,8 @@ func startOnColdDisks(t *testing.T, nodes int, deferred *atomic.Int64) *serverte
 	}
 	return servertest.StartCluster(t, servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, RealTime: true, ChangeNode: func(o *cluster.Options) {
 		s := stores[o.ID-1]
-		warmer := engine.Warmer{Store: s}
-		o.Store, o.Deferrer, o.ReadRange = s, coldDisk{engine.Deferrer{Store: s}, deferred}, s.ReadRange
-		o.Disk, o.UseHeads, o.StringHead = warmer, warmer.UseHeads, warmer.StringHead
+		o.Store, o.Engine = s, engine.NewAdapter(s)
+		o.Deferrer = coldDisk{engine.Deferrer{Store: s}, deferred}
 	}})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/test/memstore"
 	"github.com/rondokv/rondo/test/servertest"
 	"github.com/rondokv/rondo/test/testenv"
 )
@@ -22,6 +23,7 @@ import (
 // fakeTier has the rows of all keys with "cold" in their names, once onWait is set. A wait ends all fetches that have begun.
 type fakeTier struct {
 	cluster.Store
+	cluster.Engine
 	onWait         atomic.Pointer[func()]
 	waits, waiting atomic.Int64
 	unnoticed      atomic.Bool // no read is refused
@@ -30,9 +32,7 @@ type fakeTier struct {
 	busy           atomic.Bool   // a script has marked the node as busy
 }
 
-func (*fakeTier) Misses() int64         { return 0 }
-func (*fakeTier) WatchScan(scan func()) { scan() }
-func (f *fakeTier) WaitsForTier() bool  { return f.waiting.Load() > 0 && !f.unnoticed.Load() }
+func (f *fakeTier) WaitsForTier() bool { return f.waiting.Load() > 0 && !f.unnoticed.Load() }
 
 func (f *fakeTier) Fetch(key []byte) bool {
 	if _, cached := f.cached.Load(string(key)); cached || f.onWait.Load() == nil || !bytes.Contains(key, []byte("cold")) {
@@ -87,7 +87,9 @@ func newTieredCluster(t *testing.T, nodes int, change ...func(*servertest.Cluste
 	shape := servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, RealTime: !testenv.InVirtualTime(), ChangeNode: func(o *cluster.Options) {
 		f := &tiers[o.ID-1]
 		f.turn = make(chan struct{}, 1)
-		f.Store, o.Store, o.Disk, o.TierOutage = o.Store, f, f, func() error { return nil }
+		f.Store, f.Engine = o.Store, memstore.Engine{Rows: f}
+		o.Store, o.Engine = f, f
+		o.Tier = memstore.Tier{}
 	}}
 	shape.ScriptClock = func() int64 { return 0 }
 	if nodes == 1 { // each wait seems to take a second
