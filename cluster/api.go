@@ -108,14 +108,6 @@ type Links interface {
 	TakesLong(to object.NodeID, size int, within time.Duration) bool
 }
 
-// nobody is the Links of a standalone node.
-type nobody struct{}
-
-func (nobody) Send(object.NodeID, wire.Message) bool            { return false }
-func (nobody) Linked(object.NodeID) bool                        { return false }
-func (nobody) Crowded(object.NodeID) bool                       { return false }
-func (nobody) TakesLong(object.NodeID, int, time.Duration) bool { return true }
-
 // Keeper is the node's part in the agreement on the next ring (package keeper). Its methods must not block.
 type Keeper interface {
 	// Receive takes a message of another node's keeper.

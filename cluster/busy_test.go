@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 	"github.com/rondokv/rondo/test/memstore"
 )
 
@@ -219,7 +220,7 @@ func TestPeersLearnOfAWriteStall(t *testing.T) {
 func TestNobodyWaitsForTheStallOfASickNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stall stalledStore
-		n, _ := amongSilent(t, newHeldStore(), stall.connect, func(o *Options) { o.Sickness = slowSelf{} })
+		n, _ := amongSilent(t, newHeldStore(), stall.connect, func(o *Options) { o.Peers = coretest.Peers(slowSelf) })
 		stall.begin()
 		time.Sleep(time.Second)
 		if n.busy.Self() {
@@ -229,15 +230,11 @@ func TestNobodyWaitsForTheStallOfASickNode(t *testing.T) {
 }
 
 // slowSelf is gossip by which node 1 has a slow disk.
-type slowSelf struct{}
-
-func (slowSelf) AnnounceSickness(sickness.State) {}
-
-func (slowSelf) Sickness(id object.NodeID) sickness.State {
+func slowSelf(id object.NodeID) local.Peer {
 	if id == 1 {
-		return sickness.DiskSlow
+		return local.Peer{Alive: true, Sickness: sickness.DiskSlow}
 	}
-	return sickness.Healthy
+	return local.Peer{Alive: true}
 }
 
 // A peer is busy for as long as it says so.

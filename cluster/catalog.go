@@ -17,11 +17,8 @@ type catalogLink struct {
 	settled func() // wakes the mover, which waits for the catalog
 }
 
-// replicate returns the replicator of a catalog, and answers the replicators of other members. nil stands for a catalog in memory.
+// replicate returns the replicator of a catalog, and answers the replicators of other members.
 func (l *catalogLink) replicate(records *catalog.Catalog) *catalog.Replicator {
-	if records == nil {
-		records = catalog.New(catalog.Options{})
-	}
 	l.asks.Handle(ask.Catalog, func(_ object.NodeID, message []byte) ([]byte, error) { return records.Answer(message), nil })
 	replicator := records.Replicate(ring.NodeID(l.view.ID), l)
 	replicator.Wake()
@@ -31,7 +28,7 @@ func (l *catalogLink) replicate(records *catalog.Catalog) *catalog.Replicator {
 func (l *catalogLink) Ring() *ring.Ring { return l.view.Ring() }
 
 // Alive counts a member with a wrong clock too: the stamps of the catalog do not depend on it.
-func (l *catalogLink) Alive(id ring.NodeID) bool { return l.view.Alive(object.NodeID(id)) }
+func (l *catalogLink) Alive(id ring.NodeID) bool { return l.view.Detect(object.NodeID(id)).Alive }
 
 func (l *catalogLink) Ask(to ring.NodeID, message []byte, timeout time.Duration) ([]byte, error) {
 	return l.asks.Ask(object.NodeID(to), ask.Catalog, message, max(timeout, time.Duration(l.view.Timeout)))

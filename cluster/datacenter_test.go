@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/operation/turn"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -16,35 +16,24 @@ import (
 	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
-// Options.DC wins over the ring. Node 1 is the only replica in the east, and reaches no other node.
-func TestLocalLevelsFollowTheOption(t *testing.T) { synctest.Test(t, testLocalLevelsFollowTheOption) }
+// Node 1 is the only replica in the east, and reaches no other node.
+func TestLocalLevelsFollowTheRing(t *testing.T) { synctest.Test(t, testLocalLevelsFollowTheRing) }
 
-func testLocalLevelsFollowTheOption(t *testing.T) {
+func testLocalLevelsFollowTheRing(t *testing.T) {
 	members := []ring.Node{{ID: 1, Weight: 1, DC: "east"}, {ID: 2, Weight: 1, DC: "west"}, {ID: 3, Weight: 1, DC: "west"}}
 	r, err := ring.Build(members, ring.Options{PerDC: map[string]int{"east": 1, "west": 2}, SlotsPerPartition: 512})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for dc, serves := range map[string]bool{"": true, "east": true, "west": false} {
-		c := newTestCluster(t, 3, 3, func(o *Options) {
-			o.Ring = r
-			if o.ID == 1 {
-				o.DC = dc
-			}
-		})
-		c.must(0, "SET k v", quorum.All, "OK")
-		c.must(0, "GET k", quorum.LocalQuorum, "v")
-		c.Down[0].Store(true)
-		for _, command := range []string{"GET k", "SET k w"} {
-			var unavailable *quorum.UnavailableError
-			_, err := c.run(0, command, quorum.LocalQuorum)
-			if serves && err != nil || !serves && (!errors.As(err, &unavailable) || unavailable.DC != dc) {
-				t.Errorf("%s with the datacenter %q: %v", command, dc, err)
-			}
-		}
-	}
+	c := newTestCluster(t, 3, 3, func(o *Options) { o.Ring = r })
+	c.must(0, "SET k v", quorum.All, "OK")
+	c.must(0, "GET k", quorum.LocalQuorum, "v")
+	c.Down[0].Store(true)
+	c.must(0, "GET k", quorum.LocalQuorum, "v")
+	c.must(0, "SET k w", quorum.LocalQuorum, "OK")
 }
 
 // eastAndWest returns a ring with the nodes 1 to 3 in the east, and 4 to 6 in the west. Each node is a replica of every key.
@@ -85,7 +74,7 @@ func (f filtered) Crowded(to object.NodeID) bool { return to == 0 || f.loses(to)
 
 func TestFullQueuesToAnotherDatacenter(t *testing.T) {
 	r := eastAndWest(t)
-	v := view.New(view.Options{ID: 1, Alive: func(object.NodeID) bool { return true }})
+	v := view.New(view.Options{ID: 1, Detect: coretest.AllAlive})
 	v.Switch(r)
 	far := health.NewOverloadGuard(v, filtered{nobody{}, inWest})
 	near := health.NewOverloadGuard(v, filtered{nobody{}, func(id object.NodeID) bool { return !inWest(id) }})
@@ -107,8 +96,10 @@ func testCutOffNode(t *testing.T) {
 	r := eastAndWest(t)
 	c := newTestCluster(t, 6, 6, func(o *Options) {
 		self := o.ID
-		o.Ring, o.Alive = r, func(id object.NodeID) bool { return min(self, id) != 1 || !inWest(max(self, id)) }
-		o.CutOff = func(id object.NodeID) bool { return id == 1 && !inWest(self) }
+		o.Ring = r
+		o.Peers = coretest.Peers(func(id object.NodeID) local.Peer {
+			return local.Peer{Alive: min(self, id) != 1 || !inWest(max(self, id)), CutOff: id == 1 && !inWest(self)}
+		})
 	})
 	key := keyWithPrimary(r, 1)
 	for i := range 3 {

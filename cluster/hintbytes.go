@@ -26,7 +26,7 @@ type hintBytes struct {
 	store      Store
 	skim       skimFunc
 
-	bound   func() int64 // nil: none
+	bound   func() int64
 	sum     atomic.Int64
 	counted atomic.Int64
 
@@ -36,7 +36,7 @@ type hintBytes struct {
 	of map[object.NodeID]int64 // guarded by mu
 }
 
-func (h *hintBytes) room() bool { return h.bound == nil || h.sum.Load() < h.bound() }
+func (h *hintBytes) room() bool { return h.sum.Load() < h.bound() }
 
 func (h *hintBytes) known() bool { return h.counted.Load() >= int64(len(h.partitions)) }
 

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -92,8 +91,8 @@ func (p *partition) Observe(peer object.HLC) error {
 
 var errNoRoom = fmt.Errorf("observe a peer's clock: %w", request.ErrClockCeiling)
 
-// Alive implements local.Host.
-func (p *partition) Alive(id object.NodeID) bool { return p.node.view.Reachable(id) }
+// Peer implements local.Host.
+func (p *partition) Peer(id object.NodeID) local.Peer { return p.node.view.Peer(id) }
 
 // HintRoom implements local.Host.
 func (p *partition) HintRoom() bool { return p.node.hints.room() }
@@ -163,10 +162,5 @@ func (p *partition) Parse(slot object.Slot, body []byte) (request.ForwardedOp, e
 	if op, ok, err := parseFlush(body); ok {
 		return op, err
 	}
-	if p.node.parse == nil {
-		return nil, errNoPeers
-	}
 	return p.node.parse(slot, body)
 }
-
-var errNoPeers = errors.New("cluster: operations of peers are not taken")

@@ -36,7 +36,7 @@ type Inbox struct {
 	log           *slog.Logger
 	ticker        *view.Ticker
 	busy          *health.Busy
-	lateness      *health.Lateness // may be nil
+	lateness      *health.Lateness
 	prefetcher    *prefetcher
 	commitWaiters commitWaiters
 	keepReceipt   func(*wire.Write)
@@ -91,10 +91,8 @@ func (n *Node) Inbox() *Inbox { return &n.inbox }
 // detach is that of peer.Handler. If it is nil, no step is detached.
 func (in *Inbox) Receive(from object.NodeID, ms []wire.Message, detach func()) {
 	in.hearing.note(from)
-	if in.lateness != nil {
-		in.lateness.Receiving(from, ms)
-		defer in.lateness.Received(from)
-	}
+	in.lateness.Receiving(from, ms)
+	defer in.lateness.Received(from)
 	in.keepReceipts(ms)
 	d, ok := in.idle.Get().(*delivery)
 	if !ok {
@@ -386,7 +384,7 @@ type router struct {
 	asks       *ask.Exchange
 	busy       *health.Busy
 	pubsub     *pubsub.Exchange
-	keeper     Keeper // nil: the ring never changes
+	keeper     Keeper
 }
 
 // route returns the partition whose core gets a message. It returns nil if it has handled, parked or dropped the message itself.
@@ -462,9 +460,7 @@ func (r *router) receiveOfNode(from object.NodeID, m wire.Message) {
 	case *wire.MultiStepReply:
 		r.courier.Receive(m)
 	case *wire.Ring:
-		if r.keeper != nil {
-			r.keeper.Receive(from, m)
-		}
+		r.keeper.Receive(from, m)
 	}
 }
 
@@ -497,9 +493,6 @@ const (
 // are valid in any epoch.
 func (r *router) park(from object.NodeID, m wire.Message) bool {
 	h := m.Head()
-	if r.keeper == nil {
-		return false
-	}
 	r.keeper.Newer(from, ring.Epoch(h.Epoch))
 	if !wire.IsRequest(m) {
 		return false

@@ -58,7 +58,7 @@ func newAmongSilent(t *testing.T, store Store, changes ...func(*Options)) (*Node
 		t.Fatal(err)
 	}
 	sent := make(sentMessages, 1<<12)
-	o := Options{Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent, Alive: func(object.NodeID) bool { return true }}
+	o := Options{Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Member: &Member{Ring: r, Links: sent}}
 	for _, change := range changes {
 		change(&o)
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/view/health"
@@ -9,32 +10,30 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// watchLateness makes the node's health.Lateness, and lets the view count late peers as sick. Without Options.Distance and
-// Options.Sickness, no peer is ever late. REQUIRES: no part that sends requests has n.links yet.
-func (n *Node) watchLateness(o *Options) {
-	if o.Distance == nil || o.Sickness == nil {
-		return
-	}
-	d := health.NewLateness(health.LatenessOptions{
+// newLateness returns the detector of late peers.
+func (n *Node) newLateness() *health.Lateness {
+	return health.NewLateness(health.LatenessOptions{
 		NeedTick: func() { n.ticker.Need(0) },
 		// Only the detector looks at the answer, so the question has no id.
 		Probe:     func(to object.NodeID) bool { return n.asks.Send(to, 0, ask.Probe, nil, 0) },
 		Witnesses: func() []object.NodeID { return n.view.ReachableOthers(n.view.Others()) },
-		Distance:  func(id object.NodeID) timing.Time { return timing.Time(o.Distance(id)) },
+		Distance:  func(id object.NodeID) timing.Time { return timing.Time(n.peers.Distance(id)) },
 		Busy:      func(id object.NodeID) bool { return n.busy.Until(id) > n.Time() },
 		OnOverdue: func(id object.NodeID) { n.done.Go(func() { n.passOver(id) }) },
 	})
-	announced := n.view.Sickness
-	n.view.Sickness = func(id object.NodeID) sickness.State {
-		s := announced(id)
-		if s == sickness.Healthy && d.Late(id) {
-			return sickness.Late
+}
+
+// detect is view.Options.Detect. It adds this node's own findings to the state that gossip and the links report.
+func (n *Node) detect(id object.NodeID) local.Peer {
+	p := n.peers.Peer(id)
+	if n.lateness.Late(id) {
+		p.Overdue = n.lateness.Overdue(id)
+		if !p.Sick() {
+			p.Sickness = sickness.Late
 		}
-		return s
 	}
-	n.lateness = d
-	n.links = watchedLinks{n.links, d}
-	n.view.Overdue = d.Overdue
+	p.BusyUntil = n.busy.Until(id)
+	return p
 }
 
 // watchedLinks tells a health.Lateness which peers owe replies.
@@ -60,19 +59,5 @@ func (n *Node) passOver(id object.NodeID) {
 	})
 }
 
-func (n *Node) isOverdue(id object.NodeID) bool { return n.lateness != nil && n.lateness.Overdue(id) }
-
-// suspect has a peer judged, although it owes no reply to a request.
-func (n *Node) suspect(id object.NodeID) {
-	if n.lateness != nil {
-		n.lateness.Expect(id)
-	}
-}
-
 // Lateness returns how often this node has found the answers of a peer overdue. It takes no lock.
-func (n *Node) Lateness() uint64 {
-	if n.lateness == nil {
-		return 0
-	}
-	return n.lateness.Verdicts()
-}
+func (n *Node) Lateness() uint64 { return n.lateness.Verdicts() }

@@ -38,7 +38,7 @@ func (n *Node) openMaintenance(o *Options) {
 			Store: n.store, NewTable: o.Engine.NewTable, AwaitDurable: node.awaitDurable, Counting: node.counting, Clock: n.clock, Asks: n.asks, Logger: n.log,
 		},
 	}
-	if o.Keeper != nil {
+	if !o.standalone {
 		mover.Report = o.Keeper.Progress
 	}
 	n.mover = maintain.NewMover(mover)

@@ -132,9 +132,8 @@ func (h *cottage) serve(d *ring.Document) {
 	}
 	o := Options{
 		Store: memstore.WithLock(memstore.New()), ID: h.id, Inc: 1, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: 1024,
-		RaiseCeiling: func(object.HLC) error { return nil }, Ring: r, Links: h, Alive: func(object.NodeID) bool { return true },
-		Parse:  func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil },
-		Keeper: h.keeper,
+		RaiseCeiling: func(object.HLC) error { return nil },
+		Member:       &Member{Ring: r, Links: h, Parse: parseForwardedText, Keeper: h.keeper},
 	}
 	if v.tune != nil {
 		v.tune(&o)
@@ -464,7 +463,7 @@ func testSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 	store := &scannedStore{heldStore: newHeldStore()}
 	n, err := newTestNode(Options{
 		Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised,
-		Ring: first, Links: void{}, Alive: func(object.NodeID) bool { return true },
+		Member: &Member{Ring: first, Links: void{}},
 	})
 	check(err)
 	defer n.Close()

@@ -43,6 +43,7 @@ type Node struct {
 	store   Store
 	left    object.Rows // Store.Left
 	links   Links
+	peers   Peers
 	log     *slog.Logger
 	id      object.NodeID
 	secret  object.Secret
@@ -66,7 +67,7 @@ type Node struct {
 	elements      *elementcache.Cache
 	long          *longReads
 	hedger        hedger
-	lateness      *health.Lateness // may be nil
+	lateness      *health.Lateness
 	receipts      receipts
 	pauses        pauseSet
 	flushGate     flushGate
@@ -125,14 +126,11 @@ func NewNode(o Options) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		store: o.Store, left: o.Store.Left(), links: o.Links, log: o.Logger, id: o.ID, secret: o.Secret,
+		store: o.Store, left: o.Store.Left(), links: o.Links, peers: o.Peers, log: o.Logger, id: o.ID, secret: o.Secret,
 		timeout: timing.Time(o.Timeout), parse: o.Parse, usage: o.Usage, conflicts: o.Conflicts,
 		partitions: make(partitionTable, o.Ring.Partitions()), writable: o.Engine.Writable, outbox: o.Outbox,
 	}
 	n.workspaces.copiedBytes = o.CopiedBytes
-	if n.links == nil {
-		n.links = nobody{}
-	}
 	for i := range n.partitions {
 		n.partitions[i].node, n.partitions[i].number = n, i
 	}
@@ -148,9 +146,9 @@ func NewNode(o Options) (*Node, error) {
 	n.openMaintenance(&o)
 	n.openInbox(&o)
 	n.keys = keyspace.New(keyspace.Options{
-		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotsLost, Ring: n.Ring, Alive: n.view.Reachable, Asks: n.asks,
+		ID: n.id, Secret: n.secret, Rows: n.store, Counts: &n.counts, Now: n.clock.Read, Lost: n.healer.slotsLost, Ring: n.Ring, Peer: n.view.Peer, Asks: n.asks,
 		Partition: func(slot object.Slot) keyspace.Partition { return n.partitions.of(slot) }, Registers: n.partitions, Busy: n.busy.AnyWithin,
-		Sick: n.view.AnnouncesSickness, CutOff: o.CutOff, ReadRange: o.Engine.ReadRange,
+		ReadRange: o.Engine.ReadRange,
 	})
 	n.counter = openCounter(n, &o)
 	n.openSnapshots(ctx, &o)
@@ -162,22 +160,20 @@ func NewNode(o Options) (*Node, error) {
 	})
 	link := &catalogLink{view: n.view, asks: n.asks, settled: n.mover.Wake}
 	n.catalog = link.replicate(o.Catalog)
-	n.startGoroutines(ctx, o.Sizes)
+	n.startGoroutines(ctx, &o)
 	return n, nil
 }
 
 // openParts makes the parts that ask no questions of other nodes.
 func (n *Node) openParts(ctx context.Context, o *Options) {
-	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, DC: o.DC, Timeout: n.timeout, Alive: o.Alive, Held: o.HeldDown, CutOff: o.CutOff})
-	if o.Sickness != nil {
-		v.Sickness = o.Sickness.Sickness
-	}
+	v := view.New(view.Options{ID: o.ID, Inc: o.Inc, Timeout: n.timeout, Detect: n.detect})
 	v.Switch(o.Ring)
 	v.Clock = newClock(o, v)
 	n.view, n.clock = v, v.Clock
 	n.ticker = view.NewTicker(v, len(n.partitions), n.partitions.dueAt)
 	n.overload = health.NewOverloadGuard(v, n.links)
 	n.busy = health.NewBusy(v, n.ticker, n.links.Send, o.Engine.WriteStall)
+	n.lateness = n.newLateness()
 	n.ceiling = timekeeper.NewRaiser(v, n.log)
 	n.operations = operation.Node{
 		View:      recovery.View{Timeout: n.timeout, Time: v.Time, Clock: v.Clock.Read, Ring: v.Ring, Alive: v.Reachable, Linked: n.links.Linked},
@@ -189,9 +185,9 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.pubsub = pubsub.New(pubsub.Options{
 		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
-		Near: v.Near, Overdue: n.isOverdue, Suspect: n.suspect,
+		Near: v.Near, Overdue: n.lateness.Overdue, Suspect: n.lateness.Expect,
 	})
-	n.watchLateness(o)
+	n.links = watchedLinks{n.links, n.lateness} // the parts above send no requests
 	n.replica = newSlotReplica(ctx, n, o.Sizes)
 	n.multiReads, n.courier = multislot.NewReader(n.replica.Replicas, &n.hedger, n.keySecret, o.HasRoom), multislot.NewCourier(n.replica.Replicas)
 	n.long = &longReads{take: n.store.SnapshotSlot, secret: n.secret, log: n.log, walks: make(chan struct{}, o.Sizes.Walks)}
@@ -212,11 +208,11 @@ func (n *Node) openInbox(o *Options) {
 }
 
 // startGoroutines starts the goroutines of the parts. They end with ctx.
-func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
+func (n *Node) startGoroutines(ctx context.Context, o *Options) {
 	n.done.Go(func() { n.catalog.Run(ctx) })
 	n.done.Go(func() { n.ceiling.Run(ctx) })
 	n.done.Go(func() { n.timekeeper.Run(ctx) })
-	n.commitWaiters.start(ctx, sizes.CommitWaiters, &n.done, n.log)
+	n.commitWaiters.start(ctx, o.Sizes.CommitWaiters, &n.done, n.log)
 	n.done.Go(func() { n.sweeper.Run(ctx) })
 	n.done.Go(func() { n.runTicks(ctx) })
 	n.done.Go(func() { n.opener.run(ctx) })
@@ -227,7 +223,7 @@ func (n *Node) startGoroutines(ctx context.Context, sizes Sizes) {
 	n.done.Go(func() { n.evictor.Run(ctx) })
 	n.done.Go(func() { n.evictor.RelayUses(ctx) })
 	n.done.Go(func() { n.conflicts.Run(ctx) })
-	if d := &n.sickness; d.monitor != nil {
+	if d := &n.sickness; !o.standalone {
 		n.done.Go(func() { d.monitor.Run(ctx) })
 		n.done.Go(func() { d.sweep(ctx) })
 	}
@@ -266,16 +262,15 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	n.elements = elementcache.NewSized(int(o.Sizes.ElementBytes), int(o.Sizes.WindowBytes))
 	hints := untilDamage(o.Engine.Skim)
 	opts := local.Options{
-		ID: n.id, Inc: n.view.Inc, Secret: n.secret, DC: o.DC, NoHints: holdsNone(hints, object.SpaceHint),
+		ID: n.id, Inc: n.view.Inc, Secret: n.secret, NoHints: holdsNone(hints, object.SpaceHint),
 		Limits: local.Limits{HintWindow: timing.Time(o.HintWindow)}, Elements: n.elements,
-		BusyUntil: n.busy.Until, Progress: n.busy.Progress, Working: func(p ring.Partition, w timing.Work) { n.partitions[p].workedLocked(w) },
+		Progress: n.busy.Progress, Working: func(p ring.Partition, w timing.Work) { n.partitions[p].workedLocked(w) },
 		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
 		AuditChanged: n.repairer.Auditor().Changed,
 	}
 	opts.WeakWrite = n.sweeper.Levels.WeakWrite
-	opts.Snapshot, opts.Sickness, opts.HeldDown = n.long.snapshot, n.view.Sickness, n.view.HeldDown
+	opts.Snapshot = n.long.snapshot
 	opts.Bundles = true
-	opts.CutOff, opts.Overdue = o.CutOff, n.view.Overdue
 	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
 	opts.Skim, opts.Outbox = hints, o.Outbox
 	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
@@ -350,9 +345,7 @@ func (n *Node) runTicks(ctx context.Context) {
 	n.ticker.Run(ctx, func(now timing.Time) {
 		n.busy.Tick(now)
 		n.inbox.tick(now)
-		if n.lateness != nil {
-			n.lateness.Tick(now)
-		}
+		n.lateness.Tick(now)
 		returned := n.drifts.takeReturned(now)
 		if returned {
 			n.done.Go(n.resumeDeliveries)

@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view/health"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
 // A request is dropped if its age exceeds its budget by more than the accepted drift. A write is never dropped.
@@ -90,7 +91,7 @@ func TestTooLongOperations(t *testing.T) {
 		for _, id := range c.shut {
 			links.shut[id] = true
 		}
-		v := view.New(view.Options{ID: c.self, Alive: func(object.NodeID) bool { return true }})
+		v := view.New(view.Options{ID: c.self, Detect: coretest.AllAlive})
 		v.Switch(r)
 		n := &Node{overload: health.NewOverloadGuard(v, links)}
 		call := &Call{Request: request.Request{Op: sized{bytes: c.bytes}, Write: c.write}}

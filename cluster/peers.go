@@ -116,9 +116,7 @@ func (n *Node) PeerDown(id object.NodeID) {
 	n.asks.PeerDown(id) // before the partitions, of which one may be in a long step
 	n.pubsub.Down(id)
 	n.courier.GiveUp(id)
-	if n.lateness != nil {
-		n.lateness.Down(id)
-	}
+	n.lateness.Down(id)
 	n.partitions.everyLocked(func(p *partition) {
 		if p.core.WaitsForPeers() {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now timing.Time) { p.core.Unreachable(now, id) }))

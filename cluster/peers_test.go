@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 	"github.com/rondokv/rondo/test/memnet"
 )
 
@@ -48,8 +49,8 @@ func newTestCluster(t *testing.T, nodes, replicas int, changes ...func(*Options)
 func (c *testCluster) newNode(i int, changes ...func(*Options)) *Node {
 	o := Options{
 		Store: c.stores[i], ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
-		SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil }, Ring: c.Ring, Links: c.Links(i), Alive: c.Links(i).Linked,
-		Parse: func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil },
+		SlotsPerPartition: 512, RaiseCeiling: func(object.HLC) error { return nil },
+		Member: &Member{Ring: c.Ring, Links: c.Links(i), Peers: coretest.Alive(c.Links(i).Linked), Parse: parseForwardedText},
 	}
 	for _, change := range changes {
 		change(&o)
@@ -60,6 +61,10 @@ func (c *testCluster) newNode(i int, changes ...func(*Options)) *Node {
 	}
 	confirmTime(n)
 	return n
+}
+
+func parseForwardedText(_ object.Slot, body []byte) (request.ForwardedOp, error) {
+	return parseTextOp(string(body)), nil
 }
 
 type textOp struct {

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -60,9 +59,8 @@ func coldNode(t *testing.T, members int) (*Node, *coldStore, sentMessages) {
 	store, sent := &coldStore{heldStore: newHeldStore(), release: make(chan struct{})}, make(sentMessages, 1<<12)
 	store.Rows = store
 	n, err := newTestNode(Options{
-		Store: store, Engine: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised, Ring: r, Links: sent,
-		Alive: func(object.NodeID) bool { return true },
-		Parse: func(_ object.Slot, body []byte) (request.ForwardedOp, error) { return parseTextOp(string(body)), nil },
+		Store: store, Engine: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised,
+		Member: &Member{Ring: r, Links: sent, Parse: parseForwardedText},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -36,7 +36,7 @@ func silentWithoutTime(t *testing.T, store Store, replicas int, timeout time.Dur
 	}
 	n, err := newTestNode(Options{
 		Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raise, Timeout: timeout,
-		Ring: r, Links: void{}, Alive: func(object.NodeID) bool { return true },
+		Member: &Member{Ring: r, Links: void{}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/view/ask"
@@ -101,12 +100,7 @@ func (u *Usage) parse(body []byte) error {
 	return nil
 }
 
-var errNoUsage = errors.New("cluster: the node does not measure what it uses")
-
 func (n *Node) answerUsage(object.NodeID, []byte) ([]byte, error) {
-	if n.usage == nil {
-		return nil, errNoUsage
-	}
 	u := n.usage()
 	return u.append(nil), nil
 }

@@ -30,11 +30,8 @@ func TestUsageSurvivesItsBytes(t *testing.T) {
 	}
 }
 
-func TestUsageOfANodeThatDoesNotMeasure(t *testing.T) {
+func TestOwnUsage(t *testing.T) {
 	n := &Node{id: 1}
-	if _, err := n.Usage(1, time.Second); !errors.Is(err, errNoUsage) {
-		t.Errorf("%v", err)
-	}
 	n.usage = func() Usage { return Usage{Keys: 3} }
 	if u, err := n.Usage(1, time.Second); err != nil || u.Keys != 3 {
 		t.Errorf("%+v, %v", u, err)

@@ -30,6 +30,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cluster/member/peer"
+	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/conf"
@@ -362,8 +363,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		Sizes:             clusterSizes(n.sizes),
 		MaxDrift:          cfg.ClockMaxDrift,
 		Timeout:           cfg.OperationTimeout,
-		HintWindow:        cfg.HintsWindow,
-		HintBytes:         func() int64 { return n.diskLimits().Hints },
 		RepairInterval:    n.settings.current().RepairInterval,
 		Lifetime:          rules.lifetime,
 		NoCache:           rules.noCache,
@@ -373,7 +372,6 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		CacheGrace:        cfg.CacheGrace,
 		ScrubInterval:     cfg.ScrubInterval,
 		ScrubRate:         cfg.ScrubRate,
-		Usage:             n.meter.Usage,
 		Questions:         n.questions(cfg),
 	}
 	n.host.Core(&o)
@@ -392,43 +390,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	n.upgrade.Store(upgrade)
 	var core atomic.Pointer[cluster.Node]
 	if n.members != nil {
-		o.Ring, o.Links, o.Alive, o.HeldDown = n.state.Ring(), n.members, n.members.Alive, n.members.HeldDown
-		o.CopiedBytes, o.CutOff = peer.CopiedBytes, n.members.Gossip().CutOff
-		o.Batch, o.Sickness, o.Distance = server.Batch, n.members.Gossip(), n.members.Distance
-		o.SyncTransactions = func() bool { return n.settings.current().SyncTransactions }
-		o.Errors = server.StoreErrors(n.storeError)
-		parse := server.ForwardedParser(server.ForwardedOptions{
-			LiveMaxString: func() int64 { return n.settings.current().MaxBulk },
-			Layout:        server.LayoutOf(cfg.OneSlotDatabases()), StoreError: n.storeError, Scripts: n.scripts,
-			OnPanic: func(cause any, stack []byte) {
-				n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
-			},
-			Events:    &n.events,
-			FeedDB:    o.Outbox.FeedDB,
-			Full:      func() bool { c := core.Load(); return c != nil && c.Evictor().Full() },
-			Encodings: func() command.Encodings { return encodingsOf(n.settings.current()) },
-			IdleTimes: func(key []byte, now object.HLC) (int64, bool) {
-				if c := core.Load(); c != nil {
-					return c.Evictor().IdleTime(key, now)
-				}
-				return 0, false
-			},
-		})
-		o.Parse = func(slot object.Slot, body []byte) (request.ForwardedOp, error) {
-			if n.serving.Load() == nil { // the links come first, but only the server publishes messages and events
-				return nil, dynamo.ErrStarting
-			}
-			return parse(slot, body)
-		}
-		o.Handlers = server.ScriptHandlers(n.scripts)
-		o.Handlers[ask.Backup] = n.backups.Answer
-		o.Handlers[ask.Restore] = n.restorer.Answer
-		o.Handlers[ask.Tier] = n.api.AnswerTier
-		o.Handlers[ask.Stats], o.Handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
-		o.Handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
-		o.Handlers[ask.DelayDeletes] = n.disks.answerDelay
-		o.Catalog = n.catalog
-		o.Keeper, o.Checkpoints, o.TransferRate = n.members.Keeper(), n.members.Guard(), n.settings.current().TransferRate
+		o.Member = n.memberOptions(cfg, o.Outbox, core.Load)
 	}
 	made, err := cluster.NewNode(o)
 	if err != nil {
@@ -444,6 +406,47 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 		made.Repairer().SetPace(cfg.RepairInterval, cfg.TransferRate)
 	})
 	return made, nil
+}
+
+// memberOptions returns the parts of a core that can have peers. core returns nil until the core is made.
+func (n *Node) memberOptions(cfg conf.Config, box *outbox.Outbox, core func() *cluster.Node) *cluster.Member {
+	parse := server.ForwardedParser(server.ForwardedOptions{
+		LiveMaxString: func() int64 { return n.settings.current().MaxBulk },
+		Layout:        server.LayoutOf(cfg.OneSlotDatabases()), StoreError: n.storeError, Scripts: n.scripts,
+		OnPanic: func(cause any, stack []byte) {
+			n.log.Error("a command of another node's client panicked", "cause", cause, "stack", string(stack))
+		},
+		Events:    &n.events,
+		FeedDB:    box.FeedDB,
+		Full:      func() bool { c := core(); return c != nil && c.Evictor().Full() },
+		Encodings: func() command.Encodings { return encodingsOf(n.settings.current()) },
+		IdleTimes: func(key []byte, now object.HLC) (int64, bool) {
+			if c := core(); c != nil {
+				return c.Evictor().IdleTime(key, now)
+			}
+			return 0, false
+		},
+	})
+	handlers := server.ScriptHandlers(n.scripts)
+	handlers[ask.Backup] = n.backups.Answer
+	handlers[ask.Restore] = n.restorer.Answer
+	handlers[ask.Tier] = n.api.AnswerTier
+	handlers[ask.Stats], handlers[ask.Activity] = n.api.AnswerStats, n.api.AnswerActivity
+	handlers[ask.SyncLog] = logSyncer(n.store, cfg).Answer
+	handlers[ask.DelayDeletes] = n.disks.answerDelay
+	return &cluster.Member{
+		Ring: n.state.Ring(), Keeper: n.members.Keeper(), Links: n.members, CopiedBytes: peer.CopiedBytes, Peers: n.members,
+		Parse: func(slot object.Slot, body []byte) (request.ForwardedOp, error) {
+			if n.serving.Load() == nil { // the links come first, but only the server publishes messages and events
+				return nil, dynamo.ErrStarting
+			}
+			return parse(slot, body)
+		},
+		Batch: server.Batch, Errors: server.StoreErrors(n.storeError), Checkpoints: n.members.Guard(),
+		SyncTransactions: func() bool { return n.settings.current().SyncTransactions },
+		HintWindow:       cfg.HintsWindow, HintBytes: func() int64 { return n.diskLimits().Hints }, TransferRate: n.settings.current().TransferRate,
+		Catalog: n.catalog, Usage: n.meter.Usage, Handlers: handlers,
+	}
 }
 
 // logRecovery logs what an unclean stop has left behind.

@@ -150,14 +150,7 @@ func TestWriteOfManyKeys(t *testing.T) {
 
 // busy makes all nodes take one node for busy until then.
 func (c *trial) busy(node object.NodeID, until timing.Time) {
-	for _, n := range c.nodes {
-		n.p.en.Opts.BusyUntil = func(id object.NodeID) timing.Time {
-			if id == node {
-				return until
-			}
-			return 0
-		}
-	}
+	c.busyUntil = map[object.NodeID]timing.Time{node: until}
 }
 
 // A small operation waits for as long as an owner is busy, in each of its phases.

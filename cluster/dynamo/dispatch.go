@@ -127,7 +127,7 @@ func (dp *dispatcher) runPrimary(now timing.Time, r *request.Call, reads *object
 	}
 	pm.contested()
 	switch {
-	case now < pm.primaryUntil && pm.primary != r.From.Node && (pm.decided || dp.Host.Alive(pm.primary)):
+	case now < pm.primaryUntil && pm.primary != r.From.Node && (pm.decided || dp.Alive(pm.primary)):
 		dp.forwarder.forward(now, r, pm.primary)
 	case now < pm.primaryUntil && pm.primary == r.From.Node && pm.decided:
 		dp.ops.Refuse(r, request.ErrMoved) // the node that forwarded it has become the primary since
@@ -220,7 +220,7 @@ func (dp *dispatcher) unavailable(r *request.Call) {
 	var t quorum.Tally
 	err := t.Start(quorum.Requirement{Choice: choice, Write: r.Write, Local: dp.LocalDC(r), Nodes: nodes})
 	for i := range dp.Place.Replicas {
-		if i != dp.Place.Self && (!dp.Host.Alive(dp.Place.IDs[i]) || dp.permission.silent(dp.Place.IDs[i])) {
+		if i != dp.Place.Self && (!dp.Alive(dp.Place.IDs[i]) || dp.permission.silent(dp.Place.IDs[i])) {
 			t.Fail(i)
 		}
 	}

@@ -208,7 +208,8 @@ func (f *FastPath) finish(r *request.Call, err error) {
 
 // isFit reports whether a replica is alive, healthy, not cut off and not full. Only then do the steps use the replicas in the order of the list.
 func isFit(en *local.Env, id object.NodeID) bool {
-	return en.Healthy(id) && !en.CutOff(id) && (en.Opts.Disks == nil || !en.Opts.Disks.Full(id))
+	p := en.PeerState(id)
+	return p.Alive && !p.Avoided(quorum.Quorum) && (en.Opts.Disks == nil || !en.Opts.Disks.Full(id))
 }
 
 func allFit(en *local.Env) bool {

@@ -238,7 +238,7 @@ func (fw *forwarder) withdraw(now timing.Time, op *inflight.Op) {
 // forwardToNext forwards an operation to the first live owner that was not asked yet; false when there is none.
 func (fw *forwarder) forwardToNext(now timing.Time, op *inflight.Op) bool {
 	for i, id := range fw.Place.IDs[:fw.Place.Lead] {
-		if i != fw.Place.Self && fw.Host.Alive(id) && !op.WasAsked(id) {
+		if i != fw.Place.Self && fw.Alive(id) && !op.WasAsked(id) {
 			fw.forwardTo(now, op, id)
 			return true
 		}
@@ -302,7 +302,7 @@ func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
 	if fw.txns.DetourVia() == to {
 		return true
 	}
-	earlier, dead := fw.Place.IDs[:at], func(id object.NodeID) bool { return id != fw.Opts.ID && !fw.Host.Alive(id) }
+	earlier, dead := fw.Place.IDs[:at], func(id object.NodeID) bool { return id != fw.Opts.ID && !fw.Alive(id) }
 	return !r.From.Relay && slices.ContainsFunc(earlier, dead) && !slices.ContainsFunc(earlier, fw.Healthy) && at < fw.Place.Lead
 }
 
@@ -337,7 +337,7 @@ func (fw *forwarder) passesOn(r *request.Call, err error) bool {
 		return false
 	}
 	for i, id := range fw.Place.IDs[:fw.Place.Lead] {
-		if i != fw.Place.Self && fw.Host.Alive(id) {
+		if i != fw.Place.Self && fw.Alive(id) {
 			return true
 		}
 	}

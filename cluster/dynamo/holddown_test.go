@@ -1,10 +1,6 @@
 package dynamo
 
-import (
-	"testing"
-
-	"github.com/rondokv/rondo/datatype/object"
-)
+import "testing"
 
 // A restart opens all entries again. They would lock their keys at that replica until its hold-down ends.
 func TestHeldDownReplicaDropsItsEntries(t *testing.T) {
@@ -13,7 +9,7 @@ func TestHeldDownReplicaDropsItsEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 	leader, held := s.nodes[0], s.nodes[2]
-	leader.p.en.Opts.HeldDown = func(id object.NodeID) bool { return id == held.id }
+	leader.heldDown = held.id
 	err = s.runAll([]string{
 		"unasked", "a: INCR k", "crash c", "a: INCR k", "advance 15s", "restart c", "a suspects c", "b suspects c", "expect entries 1 at c",
 		"advance 2s", "expect entries 0 at a b c",

@@ -143,7 +143,7 @@ func (pm *permission) awaitsSome() bool {
 // MayGoAround reports whether writes should not wait for the missing permissions, because all their owners are unreachable or overdue.
 // Writes wait for an overdue owner if the other owners are no majority.
 func (pm *permission) MayGoAround() bool {
-	answers := func(m missing) bool { return !m.unreachable && !pm.Overdue(m.node) }
+	answers := func(m missing) bool { return !m.unreachable && !pm.PeerState(m.node).Overdue }
 	if !pm.Lacks() || slices.ContainsFunc(pm.missing, answers) {
 		return false
 	}
@@ -246,7 +246,7 @@ func (pm *permission) ask(now timing.Time) {
 // AskAgain repeats the questions that no write waits for, if one of their owners seems to be alive.
 func (pm *permission) AskAgain(now timing.Time) {
 	due := pm.contest != nil && !pm.Asking() && now >= pm.again
-	if due && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.Host.Alive(m.node) }) {
+	if due && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.Alive(m.node) }) {
 		pm.askPermissions(now)
 	}
 }
@@ -285,7 +285,7 @@ func (pm *permission) wake() {
 func (pm *permission) tick(now timing.Time) {
 	switch {
 	case !pm.Asking():
-	case pm.until <= now && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.BusyUntil(m.node) > now }):
+	case pm.until <= now && slices.ContainsFunc(pm.missing, func(m missing) bool { return pm.PeerState(m.node).BusyUntil > now }):
 		pm.until = now + askAgainAfter // the question may be waiting behind a large step
 		if pm.again <= now {
 			pm.askPermissions(now)
@@ -305,7 +305,7 @@ func (pm *permission) tick(now timing.Time) {
 func (pm *permission) receive(now timing.Time, from object.NodeID, m *wire.Ask) {
 	pm.contested()
 	switch {
-	case pm.IsPrimary() && (!pm.Host.Alive(from) || pm.Sickness(from) == sickness.Late) && pm.Place.Precedes(from),
+	case pm.IsPrimary() && (!pm.Alive(from) || pm.PeerState(from).Sickness == sickness.Late) && pm.Place.Precedes(from),
 		m.Epoch == uint64(pm.Place.Ring.Epoch()) && pm.keepsLead(from):
 		pm.answer(from, &m.Header, permissionRefused)
 	case pm.Asking() && pm.Place.Precedes(from) && pm.ops.Drained():

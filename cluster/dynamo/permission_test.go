@@ -13,7 +13,7 @@ import (
 func linked(host local.Host, p *Partition, r *Ready, unasked bool) (messages []local.Envelope) {
 	for _, e := range r.Messages {
 		rivals := unasked && p.en.Opts.ID <= 2 && e.To <= 2
-		if e.Message.Kind() == wire.KindAsk && (rivals || !host.Alive(e.To)) {
+		if e.Message.Kind() == wire.KindAsk && (rivals || !host.Peer(e.To).Alive) {
 			p.Unasked(e.To)
 			continue
 		}

@@ -71,6 +71,7 @@ type actor struct {
 	stuckAt  object.HLC // a ceiling that cannot be raised; 0: none
 	wall     time.Duration
 	suspects map[object.NodeID]bool
+	heldDown object.NodeID         // a suspect that is up; 0: none
 	starting bool                  // it parses no forwarded operation yet
 	full     bool                  // the store refuses batches
 	failed   bool                  // with full: it has failed
@@ -175,8 +176,6 @@ func (a *actor) start() error {
 		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
 		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
 		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
-		Sickness:    a.sicknessOf,
-		Overdue:     func(id object.NodeID) bool { return a.sicknessOf(id) == sickness.Late },
 		KeepReceipt: a.receipts.Keep, Receipts: a.receipts, Disks: storyDisks{a}, HintPacer: &a.pacer,
 	})
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil
@@ -265,7 +264,10 @@ func (a *actor) Observe(peer object.HLC) error {
 	return a.clock.MakeRoom(hlc.Low)
 }
 
-func (a *actor) Alive(id object.NodeID) bool { return !a.suspects[id] }
+func (a *actor) Peer(id object.NodeID) local.Peer {
+	state := a.sicknessOf(id)
+	return local.Peer{Alive: id == a.id || !a.suspects[id], HeldDown: id == a.heldDown, Overdue: state == sickness.Late, Sickness: state}
+}
 
 func (a *actor) HintRoom() bool { return true }
 

@@ -25,6 +25,8 @@ type trial struct {
 	nodes    []*party
 	mail     []parcel
 	operands map[string]func() *trialOp
+
+	busyUntil map[object.NodeID]timing.Time // as all nodes know it
 }
 
 type parcel struct {
@@ -133,7 +135,9 @@ func (n *party) Tick(above object.HLC, count int) (object.HLC, bool) {
 
 func (n *party) Observe(h object.HLC) error { n.last = max(n.last, h); return nil }
 
-func (n *party) Alive(id object.NodeID) bool { return !n.dead[id] }
+func (n *party) Peer(id object.NodeID) local.Peer {
+	return local.Peer{Alive: id == n.id || !n.dead[id], BusyUntil: n.c.busyUntil[id]}
+}
 
 func (n *party) HintRoom() bool { return !n.hintsFull }
 

@@ -96,7 +96,7 @@ func (p *Partition) Lose(now timing.Time, spans []object.Span) {
 // needs none.
 func (p *Partition) CanRegain() bool {
 	for i, id := range p.en.Place.IDs {
-		if i != p.en.Place.Self && !p.en.Host.Alive(id) {
+		if i != p.en.Place.Self && !p.en.Alive(id) {
 			return false
 		}
 	}

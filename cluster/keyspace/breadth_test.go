@@ -7,7 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -29,8 +31,13 @@ func newFleetOf(t *testing.T, size int) *fleet {
 	f.setMembers(1, 2, 3)
 	for _, n := range f.all {
 		n.o.Ring = func() *ring.Ring { return f.ring }
-		n.o.Alive = func(id object.NodeID) bool { return !slices.Contains(f.down, id) }
-		n.o.Sick = func(id object.NodeID) bool { return slices.Contains(f.sick, id) }
+		n.o.Peer = func(id object.NodeID) local.Peer {
+			p := local.Peer{Alive: !slices.Contains(f.down, id)}
+			if slices.Contains(f.sick, id) {
+				p.Sickness = sickness.DiskSlow
+			}
+			return p
+		}
 	}
 	return f
 }

@@ -50,7 +50,7 @@ func (k *Keyspace) otherReplicas() []object.NodeID {
 		known = complementOf(r, ring.NodeID(k.o.ID))
 		k.complement.Store(known)
 	}
-	return slices.DeleteFunc(slices.Clone(known.nodes), func(id object.NodeID) bool { return !k.o.Alive(id) })
+	return slices.DeleteFunc(slices.Clone(known.nodes), func(id object.NodeID) bool { return !k.o.Peer(id).Alive })
 }
 
 // complement has the replicas of the partitions that a node lacks in one ring.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/sickness"
@@ -50,14 +51,10 @@ type Options struct {
 	// ReadRange calls read with Rows, prepared for many short scans within [lo, hi).
 	ReadRange func(lo, hi []byte, read func(object.Scanner) error) error
 
-	Ring  func() *ring.Ring
-	Alive func(object.NodeID) bool
-	Asks  *ask.Exchange
+	Ring func() *ring.Ring
+	Peer func(object.NodeID) local.Peer
+	Asks *ask.Exchange
 
-	// Sick reports whether a node is asked only if the level needs it. It may be nil.
-	Sick func(object.NodeID) bool
-	// CutOff is cluster.Options.CutOff, and may be nil.
-	CutOff    func(object.NodeID) bool
 	Registers Registers
 	// Busy reports whether any member has worked on a large operation within a time.
 	Busy func(within time.Duration) bool
@@ -96,20 +93,19 @@ type view struct {
 func (k *Keyspace) view() view {
 	v := view{Ring: k.o.Ring()}
 	for _, m := range v.Members() {
-		if id := object.NodeID(m.ID); k.o.Alive(id) {
-			v.alive = append(v.alive, id)
+		p := k.o.Peer(object.NodeID(m.ID))
+		if p.Alive {
+			v.alive = append(v.alive, object.NodeID(m.ID))
 		}
-		if k.sick(m.ID) {
+		if p.AnnouncesSickness() {
 			v.sick = append(v.sick, m.ID)
 		}
-		if k.o.CutOff != nil && k.o.CutOff(object.NodeID(m.ID)) {
+		if p.CutOff {
 			v.cutOff = append(v.cutOff, m.ID)
 		}
 	}
 	return v
 }
-
-func (k *Keyspace) sick(id ring.NodeID) bool { return k.o.Sick != nil && k.o.Sick(object.NodeID(id)) }
 
 func (v view) preferred(p ring.Partition, usable func(ring.NodeID) bool) (ring.NodeID, bool) {
 	return sickness.Prefer(v.PreferenceList(p), usable, func(id ring.NodeID) bool { return slices.Contains(v.sick, id) || slices.Contains(v.cutOff, id) })

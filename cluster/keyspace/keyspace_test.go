@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
 // node is a Keyspace over rows in memory.
@@ -83,7 +84,7 @@ func newNodes(t testing.TB, count int) nodes {
 			Now: func() object.HLC { return object.HLCOf(1000) }, Partition: func(object.Slot) Partition { return n },
 			ReadRange: func(_, _ []byte, read func(object.Scanner) error) error { return read(n.o.Rows) },
 			Busy:      func(time.Duration) bool { return false }, Registers: slowRegisters{},
-			Lost: func(_, _ object.Slot) bool { return false }, Alive: func(object.NodeID) bool { return true },
+			Lost: func(_, _ object.Slot) bool { return false }, Peer: coretest.AllAlive,
 		})
 		all[i] = n
 	}
@@ -226,12 +227,12 @@ func testSizeWhileANodeComesBack(t *testing.T) {
 	all.store("key", 1000, true, spread)
 	for _, downFor := range []int{1, 10, 500} {
 		looks := 0
-		all[0].o.Alive = func(id object.NodeID) bool {
+		all[0].o.Peer = coretest.Alive(func(id object.NodeID) bool {
 			if id == 3 {
 				looks++
 			}
 			return id != 3 || looks > downFor
-		}
+		})
 		if size, err := all[0].Size(All, 0); size != 1000 || err != nil {
 			t.Errorf("node 3 is down for %d checks: size %d, %v", downFor, size, err)
 		}

@@ -97,7 +97,7 @@ func (l *Listing) pagesOf(replicas []ring.NodeID, end uint64) (pages []*page, er
 		}
 	}
 	for i, id := range replicas {
-		if l.keys.sick(id) {
+		if l.keys.o.Peer(object.NodeID(id)).AnnouncesSickness() {
 			sick = append(sick, i)
 		} else {
 			read(i)
@@ -124,7 +124,7 @@ func (l *Listing) pageOf(id ring.NodeID, end uint64) *page {
 	if p := l.pages[id]; p != nil && p.last >= l.cursor {
 		return p
 	}
-	if l.failed[id] != nil || !l.keys.o.Alive(object.NodeID(id)) {
+	if l.failed[id] != nil || !l.keys.o.Peer(object.NodeID(id)).Alive {
 		return nil
 	}
 	// One question covers all further partitions. Next ignores any keys of partitions that the node does not own.

@@ -3,6 +3,8 @@ package member
 import (
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -71,8 +73,17 @@ func (m *Membership) Linked(id object.NodeID) bool {
 // messages sent in between would be lost. So both must agree.
 func (m *Membership) Alive(id object.NodeID) bool { return m.Linked(id) && m.gossip.Alive(id) }
 
-// HeldDown reports whether a member is up and linked, but is not Alive because it has failed too often.
-func (m *Membership) HeldDown(id object.NodeID) bool { return m.Linked(id) && m.gossip.HeldDown(id) }
+// Peer implements cluster.Peers.
+func (m *Membership) Peer(id object.NodeID) local.Peer {
+	p := local.Peer{CutOff: m.gossip.CutOff(id), Sickness: m.gossip.Sickness(id)}
+	if m.Linked(id) {
+		p.Alive, p.HeldDown = m.gossip.Alive(id), m.gossip.HeldDown(id)
+	}
+	return p
+}
+
+// AnnounceSickness implements cluster.Peers.
+func (m *Membership) AnnounceSickness(s sickness.State) { m.gossip.AnnounceSickness(s) }
 
 // Up implements peer.Handler.
 func (m *Membership) Up(id object.NodeID) {

@@ -70,7 +70,7 @@ type confirmation struct {
 
 // askToConfirm sends a request behind the earlier notices. It returns nil if nobody should wait for the peer.
 func (x *Exchange) askToConfirm(p *peer) *confirmation {
-	if x.o.Near != nil && !x.o.Near(p.id) || x.overdue(p) || x.o.Links.Crowded(p.id) {
+	if !x.o.Near(p.id) || x.overdue(p) || x.o.Links.Crowded(p.id) {
 		return nil
 	}
 	x.mu.RLock() // the request must not come between the notices of a list
@@ -90,7 +90,7 @@ func (x *Exchange) askToConfirm(p *peer) *confirmation {
 	return c
 }
 
-func (x *Exchange) overdue(p *peer) bool { return x.o.Overdue != nil && x.o.Overdue(p.id) }
+func (x *Exchange) overdue(p *peer) bool { return x.o.Overdue(p.id) }
 
 func (x *Exchange) await(c *confirmation, began time.Time) {
 	poll := time.NewTimer(latenessPoll)
@@ -106,7 +106,7 @@ func (x *Exchange) await(c *confirmation, began time.Time) {
 			c.peer.confirmations.end(c.number)
 		case time.Since(began) >= confirmWait:
 			c.peer.confirmations.giveUp()
-		case first && x.o.Suspect != nil:
+		case first:
 			x.o.Suspect(c.peer.id)
 		}
 		poll.Reset(latenessPoll)

@@ -79,13 +79,13 @@ type Options struct {
 	Header func() wire.Header
 	// Members returns the other members of the ring. It is called with a lock held.
 	Members func() []object.NodeID
-	// Holds reports whether this node is a replica of a slot; nil: of every slot. Its answers change only together with Epoch, which is
+	// Holds reports whether this node is a replica of a slot. Its answers change only together with Epoch, which is
 	// never 0. Both are called with a lock held.
 	Holds func(object.Slot) bool
 	Epoch func() uint64
-	// Near reports whether a node is in this node's datacenter; nil: all nodes are.
+	// Near reports whether a node is in this node's datacenter.
 	Near func(object.NodeID) bool
-	// Overdue reports whether a node has stopped answering. Suspect makes this node find that out. Both may be nil.
+	// Overdue reports whether a node has stopped answering. Suspect makes this node find that out.
 	Overdue func(object.NodeID) bool
 	Suspect func(object.NodeID)
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.

@@ -80,9 +80,19 @@ func (h *house) messages() string {
 }
 
 // open starts node id. A node of that id that runs already is replaced, as by a restart.
+// newTestExchange returns the Exchange of a node that is a replica of every slot, among near and prompt peers.
+func newTestExchange(o Options) *Exchange {
+	o.Holds = func(object.Slot) bool { return true }
+	o.Epoch = func() uint64 { return 1 }
+	o.Near = func(object.NodeID) bool { return true }
+	o.Overdue = func(object.NodeID) bool { return false }
+	o.Suspect = func(object.NodeID) {}
+	return New(o)
+}
+
 func (s *street) open(t *testing.T, id object.NodeID, inc object.Incarnation, members ...object.NodeID) *house {
 	h := &house{street: s, id: id, inc: inc, in: make(chan func(), 10000)}
-	h.Exchange = New(Options{
+	h.Exchange = newTestExchange(Options{
 		Links: h, Header: func() wire.Header { return wire.Header{Asker: h.inc} },
 		Members: func() []object.NodeID { return members },
 	})
@@ -273,7 +283,7 @@ func TestNodesThatAreLeftOut(t *testing.T) {
 }
 
 func TestNonsenseIsRefused(t *testing.T) {
-	x := New(Options{Header: func() wire.Header { return wire.Header{} }, Members: func() []object.NodeID { return nil }})
+	x := newTestExchange(Options{Header: func() wire.Header { return wire.Header{} }, Members: func() []object.NodeID { return nil }})
 	for what, bodies := range map[uint8][]string{
 		whatInterest: {"", "\x00\x01", "\x00\x06\x01\x01\x00", "\x00\x01\x01\x01\x05abc", "\x00\x00\x01\x01\x00"},
 		whatHeard:    {"", "1234567"}, whatMessage: {"", "\x00\x02\x00", "\x00\x01\x05abc", "\x00\x01\xff"}, 7: {"x"}, 0: {"x"},

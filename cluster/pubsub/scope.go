@@ -110,9 +110,6 @@ func (x *Exchange) slotOf(t Topic, name []byte) object.Slot {
 
 // announceScopeLocked sends this node's scope to all members if it has changed.
 func (x *Exchange) announceScopeLocked() {
-	if x.o.Holds == nil {
-		return
-	}
 	f := &x.following
 	next := f.choose(x.o.Epoch(), x.o.Holds, time.Now())
 	if next == f.announced {
@@ -155,7 +152,7 @@ func (x *Exchange) adoptScopeLocked(p *peer) {
 
 // unsureLocked returns the nodes that may have unreported subscribers for a message.
 func (x *Exchange) unsureLocked(m *Message) (peers []*peer) {
-	if m.Topic != Shard || x.o.Holds == nil {
+	if m.Topic != Shard {
 		return nil
 	}
 	followed := x.following.announced.has(x.slotOf(Shard, m.Name))

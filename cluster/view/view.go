@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -10,8 +9,9 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/hlc"
 	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -20,19 +20,10 @@ import (
 type Options struct {
 	ID      object.NodeID
 	Inc     object.Incarnation
-	DC      string // cluster.Options.DC
 	Clock   *hlc.Clock
 	Timeout timing.Time // of an operation
-	// Alive is the verdict of the failure detector. Most callers want View.Reachable.
-	Alive func(object.NodeID) bool
-	// Held is cluster.Options.HeldDown. Most callers want View.HeldDown.
-	Held func(object.NodeID) bool
-	// CutOff is cluster.Options.CutOff, and may be nil.
-	CutOff func(object.NodeID) bool
-	// Sickness is local.Options.Sickness.
-	Sickness func(object.NodeID) sickness.State
-	// Overdue is local.Options.Overdue, and may be nil.
-	Overdue func(object.NodeID) bool
+	// Detect returns the state of a member, without regard to its clock. Most callers want View.Peer.
+	Detect func(object.NodeID) local.Peer
 }
 
 // View is one node's view of its cluster.
@@ -143,30 +134,39 @@ func (v *View) Peers() (ids []object.NodeID) {
 }
 
 // Primary returns the primary of a slot in this node's view; 0 when no replica is alive.
-func (v *View) Primary(slot object.Slot) object.NodeID {
-	id, _ := sickness.Prefer(v.Ring().Lookup(ring.Slot(slot)),
-		func(id ring.NodeID) bool { return v.Reachable(object.NodeID(id)) },
-		func(id ring.NodeID) bool {
-			return v.Sick(object.NodeID(id)) || v.CutOff != nil && v.CutOff(object.NodeID(id))
-		})
-	return object.NodeID(id)
-}
+func (v *View) Primary(slot object.Slot) object.NodeID { return v.primaryAt(quorum.Quorum, slot) }
 
 // LocalPrimary returns the replica that runs a slot's writes at the local levels. It is Primary if no replica in this datacenter is alive.
 func (v *View) LocalPrimary(slot object.Slot) object.NodeID {
-	id, found := sickness.Prefer(v.Ring().Lookup(ring.Slot(slot)),
-		func(id ring.NodeID) bool { return v.Near(object.NodeID(id)) && v.Reachable(object.NodeID(id)) },
-		func(id ring.NodeID) bool { return v.Sick(object.NodeID(id)) })
-	if !found {
-		return v.Primary(slot)
+	if id := v.primaryAt(quorum.LocalQuorum, slot); id != 0 {
+		return id
 	}
-	return object.NodeID(id)
+	return v.Primary(slot)
 }
 
-// Near reports whether a member is in the datacenter of this node's clients.
+// primaryAt returns the first live replica that a level does not avoid, or else the first live replica; 0 if there is none. A local level
+// counts only the replicas in this datacenter.
+func (v *View) primaryAt(level quorum.Level, slot object.Slot) (avoided object.NodeID) {
+	for _, replica := range v.Ring().Lookup(ring.Slot(slot)) {
+		id := object.NodeID(replica)
+		if level.Local() && !v.Near(id) {
+			continue
+		}
+		switch p := v.Peer(id); {
+		case !p.Alive:
+		case !p.Avoided(level):
+			return id
+		case avoided == 0:
+			avoided = id
+		}
+	}
+	return avoided
+}
+
+// Near reports whether a member is in this node's datacenter.
 func (v *View) Near(id object.NodeID) bool {
 	r := v.Ring()
-	return r.DC(ring.NodeID(id)) == cmp.Or(v.DC, r.DC(ring.NodeID(v.ID)))
+	return r.DC(ring.NodeID(id)) == r.DC(ring.NodeID(v.ID))
 }
 
 // IsPrimary reports whether this node is the primary of a slot.
@@ -177,42 +177,38 @@ func (v *View) Header(id uint64) wire.Header {
 	return wire.Header{Epoch: uint64(v.Ring().Epoch()), HLC: v.Clock.Read(), ID: id, Asker: v.Inc}
 }
 
-// Reachable reports whether a member seems alive, and its clock was not refused within AvoidFor.
-func (v *View) Reachable(id object.NodeID) bool {
-	return id == v.ID || v.Alive(id) && !v.refusedWithin(id, AvoidFor)
+// Peer returns the state of a member, or of this node. A member whose clock was refused within AvoidFor counts as down.
+// Peer takes no lock.
+func (v *View) Peer(id object.NodeID) local.Peer {
+	p := v.Detect(id)
+	switch {
+	case id == v.ID:
+		p.Alive = true
+	case (p.Alive || p.HeldDown) && v.refusedWithin(id, AvoidFor):
+		p.Alive, p.HeldDown = false, false
+	}
+	return p
 }
+
+// Reachable reports whether a member is this node, or a Peer that is alive.
+func (v *View) Reachable(id object.NodeID) bool { return id == v.ID || v.Peer(id).Alive }
 
 // ReachableOthers returns the Reachable nodes of a list, except this node.
 func (v *View) ReachableOthers(ids []object.NodeID) []object.NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id object.NodeID) bool { return id == v.ID || !v.Reachable(id) })
 }
 
-// HeldDown reports whether a member is not Reachable only because of a hold-down.
-func (v *View) HeldDown(id object.NodeID) bool {
-	return v.Held != nil && v.Held(id) && !v.refusedWithin(id, AvoidFor)
-}
-
 // Awaited reports whether a reply of a member is worth waiting for.
 func (v *View) Awaited(id object.NodeID) bool {
-	return v.Reachable(id) && (v.Overdue == nil || !v.Overdue(id))
-}
-
-// SicknessOf returns the state that a member or this node has announced, or sickness.Late.
-func (v *View) SicknessOf(id object.NodeID) sickness.State {
-	if v.Sickness == nil {
-		return sickness.Healthy
-	}
-	return v.Sickness(id)
+	p := v.Peer(id)
+	return p.Alive && !p.Overdue
 }
 
 // Sick reports whether a node is avoided as a primary and by reads.
-func (v *View) Sick(id object.NodeID) bool { return v.SicknessOf(id).Sick() }
+func (v *View) Sick(id object.NodeID) bool { return v.Detect(id).Sick() }
 
-// AnnouncesSickness is Sick, except for a late node. That node keeps its slots in the clients' maps, so it keeps them in listings too.
-func (v *View) AnnouncesSickness(id object.NodeID) bool {
-	s := v.SicknessOf(id)
-	return s.Sick() && s != sickness.Late
-}
+// AnnouncesSickness is local.Peer.AnnouncesSickness.
+func (v *View) AnnouncesSickness(id object.NodeID) bool { return v.Detect(id).AnnouncesSickness() }
 
 // Doubted reports whether a member's clock was refused within DoubtFor.
 func (v *View) Doubted(id object.NodeID) bool { return v.refusedWithin(id, DoubtFor) }

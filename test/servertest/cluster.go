@@ -14,8 +14,10 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/keyspace/conflict"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/sickness"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
@@ -23,6 +25,7 @@ import (
 	"github.com/rondokv/rondo/server/routing/topology"
 	"github.com/rondokv/rondo/server/script"
 	"github.com/rondokv/rondo/test/clustertest"
+	"github.com/rondokv/rondo/test/coretest"
 	"github.com/rondokv/rondo/test/memnet"
 	"github.com/rondokv/rondo/test/memstore"
 	"github.com/rondokv/rondo/test/testenv"
@@ -36,7 +39,7 @@ import (
 type Cluster struct {
 	T           testing.TB
 	Ring        *ring.Ring
-	sick        cluster.SicknessGossip // may be nil
+	sick        map[object.NodeID]sickness.State
 	Servers     []*Server
 	Nodes       []*cluster.Node
 	Topologies  []*TopologySource
@@ -98,15 +101,15 @@ func NewClusterWithLayout(t testing.TB, layout command.Layout, nodes, replicas i
 type ClusterOptions struct {
 	Layout          command.Layout
 	Nodes, Replicas int
-	Timeout         time.Duration          // of an operation; 0: operationTimeout
-	RealTime        bool                   // the cluster runs outside synctest.Test, so its test must hold whenever a timer fires
-	Latency         time.Duration          // of each delivery, so that the operations of several clients overlap
-	Slots           int                    // of a partition; 0: 512
-	Sickness        cluster.SicknessGossip // may be nil
-	Stores          []*memstore.Locked     // of the nodes; nil: new stores
-	ChangeNode      func(*cluster.Options) // may be nil
-	ScriptClock     func() int64           // script.Options.Now; nil: newScriptClock
-	ScriptLog       func(int, string)      // script.Options.Log
+	Timeout         time.Duration                    // of an operation; 0: operationTimeout
+	RealTime        bool                             // the cluster runs outside synctest.Test, so its test must hold whenever a timer fires
+	Latency         time.Duration                    // of each delivery, so that the operations of several clients overlap
+	Slots           int                              // of a partition; 0: 512
+	Sickness        map[object.NodeID]sickness.State // of the sick nodes
+	Stores          []*memstore.Locked               // of the nodes; nil: new stores
+	ChangeNode      func(*cluster.Options)           // may be nil
+	ScriptClock     func() int64                     // script.Options.Now; nil: newScriptClock
+	ScriptLog       func(int, string)                // script.Options.Log
 }
 
 // store returns the store of node i. A store that the test has supplied is never compacted.
@@ -151,18 +154,16 @@ func StartCluster(t testing.TB, opt ClusterOptions, change ...func(*server.Optio
 		w.Conflicts = append(w.Conflicts, conflict.NewMonitor([]string{"cart:"}, slog.New(slog.DiscardHandler)))
 		o := cluster.Options{
 			Store: brokenStore{opt.store(i, &w.Meter), &w.WriteErrors[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
-			SlotsPerPartition: cmp.Or(opt.Slots, 512), RaiseCeiling: func(object.HLC) error { return nil }, Ring: w.Ring, Links: faultyLinks{network.Links(i), w, object.NodeID(i + 1)},
-			HeldDown: func(id object.NodeID) bool { return !w.Down[id-1].Load() && w.HeldDown.Load() == uint64(id) },
-			Alive: func(id object.NodeID) bool {
-				return !w.Down[id-1].Load() && (w.HeldDown.Load() != uint64(id) || id == object.NodeID(i+1))
-			}, Parse: server.ForwardedParser(server.ForwardedOptions{Layout: layout, StoreError: storeError, Scripts: engines[i], Events: &events[i],
-				IdleTimes: func(key []byte, now object.HLC) (int64, bool) { return w.Nodes[i].Evictor().IdleTime(key, now) },
-				Full:      func() bool { return w.Nodes[i].Evictor().Full() }}),
-			Handlers: server.ScriptHandlers(engines[i]), Catalog: records, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.Conflicts[i],
-			Batch: server.Batch, SyncTransactions: func() bool { return true },
-
-			Errors: server.StoreErrors(storeError), HasRoom: w.hasRoom, Timeout: cmp.Or(opt.Timeout, operationTimeout()),
-			Sickness: opt.Sickness,
+			SlotsPerPartition: cmp.Or(opt.Slots, 512), RaiseCeiling: func(object.HLC) error { return nil },
+			KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.Conflicts[i], HasRoom: w.hasRoom, Timeout: cmp.Or(opt.Timeout, operationTimeout()),
+			Member: &cluster.Member{
+				Ring: w.Ring, Links: faultyLinks{network.Links(i), w, object.NodeID(i + 1)}, Peers: coretest.Peers(w.peer),
+				Parse: server.ForwardedParser(server.ForwardedOptions{Layout: layout, StoreError: storeError, Scripts: engines[i], Events: &events[i],
+					IdleTimes: func(key []byte, now object.HLC) (int64, bool) { return w.Nodes[i].Evictor().IdleTime(key, now) },
+					Full:      func() bool { return w.Nodes[i].Evictor().Full() }}),
+				Handlers: server.ScriptHandlers(engines[i]), Catalog: records,
+				Batch: server.Batch, SyncTransactions: func() bool { return true }, Errors: server.StoreErrors(storeError),
+			},
 		}
 		o.Disks = fullDisks{o.ID, w.WriteErrors}
 		if opt.ChangeNode != nil {
@@ -197,6 +198,12 @@ func StartCluster(t testing.TB, opt ClusterOptions, change ...func(*server.Optio
 	return w
 }
 
+// peer returns the state of a node, on which all nodes agree.
+func (w *Cluster) peer(id object.NodeID) local.Peer {
+	up, held := !w.Down[id-1].Load(), w.HeldDown.Load() == uint64(id)
+	return local.Peer{Alive: up && !held, HeldDown: up && held, Sickness: w.sick[id]}
+}
+
 // NewSettledCluster is NewCluster for a test that lets time pass while it counts work.
 func NewSettledCluster(t testing.TB, nodes, replicas int) *Cluster {
 	return NewCluster(t, nodes, replicas).Settled()
@@ -225,9 +232,7 @@ func (w *Cluster) UpdateTopology(version uint64) {
 		_, port, _ := strings.Cut(r.ClusterAddr, ":")
 		n, _ := strconv.Atoi(port)
 		v.Members = append(v.Members, topology.Member{Node: object.NodeID(i + 1), Host: "127.0.0.1", Port: n, PeerPort: 1, Failed: w.Down[i].Load()})
-		if w.sick != nil {
-			v.Members[i].Sickness = w.sick.Sickness(object.NodeID(i + 1))
-		}
+		v.Members[i].Sickness = w.sick[object.NodeID(i+1)]
 	}
 	for p := range w.Ring.Partitions() {
 		var list []object.NodeID

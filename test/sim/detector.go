@@ -96,8 +96,7 @@ func (n *node) suspect(other *node, until Time) {
 }
 
 // holdsDown reports whether the node avoids another node that is up.
-func (n *node) holdsDown(id object.NodeID) bool {
-	other := n.w.nodeOf(id)
+func (n *node) holdsDown(other *node) bool {
 	return other != nil && other.up && n.until[other.index] > n.w.now
 }
 

@@ -90,6 +90,12 @@ func (n *node) Observe(peer object.HLC) error {
 	return n.clock.MakeRoom(hlc.Margin)
 }
 
+// Peer implements local.Host.
+func (n *node) Peer(id object.NodeID) local.Peer {
+	other := n.w.nodeOf(id)
+	return local.Peer{Alive: n.alive(other), HeldDown: n.holdsDown(other), Overdue: n.overdue(id), Sickness: n.sicknessOf(id)}
+}
+
 // Alive is what the failure detector says.
 func (n *node) Alive(id object.NodeID) bool { return n.alive(n.w.nodeOf(id)) }
 

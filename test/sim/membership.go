@@ -89,7 +89,6 @@ func (n *node) makeParts(d *ring.Document) {
 	n.transfers = make([]transferState, r.Partitions())
 	opts := local.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
-	opts.Sickness, opts.Overdue, opts.HeldDown = n.sicknessOf, n.overdue, n.holdsDown
 	opts.TimeConfirmed, opts.Outbox = n.clock.Confirmed, n.outbox
 	n.useRegister(&opts)
 	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail

@@ -134,7 +134,7 @@ func (co *Coordinator) NextFallback(it *ring.FallbackIter, op *inflight.Op) (obj
 			if op == nil || op.From == local.FromHints && op.Index(id) < 0 {
 				return id, true
 			}
-		case co.Host.Alive(id) && (op == nil || op.Index(id) < 0 && (!co.Sick(id) || countsFallbacks(op))):
+		case co.Alive(id) && (op == nil || op.Index(id) < 0 && (!co.Sick(id) || countsFallbacks(op))):
 			return id, true
 		}
 	}
@@ -160,7 +160,7 @@ func (co *Coordinator) JoinFallbacks(op *inflight.Op) {
 func (co *Coordinator) addFallbacks(op *inflight.Op) {
 	var it *ring.FallbackIter // made when a replica is down
 	for replica := range op.Replicas {
-		if replica == co.Place.Self || co.Host.Alive(op.IDs[replica]) && op.From == local.FromData {
+		if replica == co.Place.Self || co.Alive(op.IDs[replica]) && op.From == local.FromData {
 			continue
 		}
 		if it == nil {

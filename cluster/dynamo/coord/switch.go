@@ -72,7 +72,7 @@ func (co *Coordinator) carryOver(now timing.Time, op *inflight.Op) {
 			if was < 0 || old.Tally.Failed(was) {
 				op.Fail(i)
 			}
-		case !co.Host.Alive(id) && !co.HeldDown(id):
+		case !co.Alive(id) && !co.HeldDown(id):
 			op.Fail(i)
 			if m.Reason == wire.ReasonClient && !op.Replicate.Covered.Has(i) {
 				co.keepHints(op, i)

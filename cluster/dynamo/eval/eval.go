@@ -364,7 +364,7 @@ func raiseForPages(r *request.Call, en *local.Env) (raised bool) {
 // allAlive reports whether every replica is thought to be reachable.
 func allAlive(en *local.Env) bool {
 	for i, id := range en.Place.IDs {
-		if i != en.Place.Self && !en.Host.Alive(id) {
+		if i != en.Place.Self && !en.Alive(id) {
 			return false
 		}
 	}
@@ -378,7 +378,7 @@ func majorityAlive(en *local.Env) bool {
 		return false
 	}
 	for i, id := range en.Place.IDs {
-		if i != en.Place.Self && !en.Host.Alive(id) {
+		if i != en.Place.Self && !en.Alive(id) {
 			t.Fail(i)
 		}
 	}

@@ -57,7 +57,7 @@ func (hs *Store) advanceCursor(b *replay) {
 func (hs *Store) ReplayAt() (at timing.Time) {
 	for i := range hs.targets {
 		h := &hs.targets[i]
-		if due := max(1, hs.nextReplay, hs.restEnd(h)); (at == 0 || due < at) && (hs.Host.Alive(h.node) || !hs.Place.Owns(h.node)) {
+		if due := max(1, hs.nextReplay, hs.restEnd(h)); (at == 0 || due < at) && (hs.Alive(h.node) || !hs.Place.Owns(h.node)) {
 			at = due
 		}
 	}
@@ -66,7 +66,7 @@ func (hs *Store) ReplayAt() (at timing.Time) {
 
 // restEnd returns until when an impaired owner gets no hints, because it has not taken the last batch.
 func (hs *Store) restEnd(h *hintTarget) timing.Time {
-	if h.unackedAt == 0 || !hs.Sickness(h.node).Impaired() || !hs.Place.Owns(h.node) {
+	if h.unackedAt == 0 || !hs.PeerState(h.node).Sickness.Impaired() || !hs.Place.Owns(h.node) {
 		return 0
 	}
 	return h.unackedAt + timing.SickRest
@@ -107,7 +107,7 @@ func (hs *Store) Replay(now timing.Time) {
 	for i := 0; i < len(hs.targets); {
 		target := hs.targets[i].node
 		sending := slices.ContainsFunc(hs.replays, func(r *replay) bool { return r.target == target })
-		if sending || !hs.Host.Alive(target) || now < hs.restEnd(&hs.targets[i]) || hs.send(now, &hs.targets[i]) {
+		if sending || !hs.Alive(target) || now < hs.restEnd(&hs.targets[i]) || hs.send(now, &hs.targets[i]) {
 			i++
 			continue
 		}

@@ -76,7 +76,7 @@ func (hs *Store) Behind(id object.NodeID) bool {
 
 // Spares reports whether an owner is left out where possible: it is impaired, and has missed a write. A slow owner that keeps up gets all writes.
 func (hs *Store) Spares(id object.NodeID) bool {
-	return hs.LacksRows(id) && hs.Sickness(id).Impaired() && hs.HealthyMajority()
+	return hs.LacksRows(id) && hs.PeerState(id).Sickness.Impaired() && hs.HealthyMajority()
 }
 
 // LacksRows reports whether a node is known to have missed writes: hints are kept for it here, or are no more.
@@ -194,7 +194,7 @@ func (hs *Store) Merge(target object.NodeID, m *wire.Write) error {
 		hs.addTarget(target, since)
 	}
 	hs.target(target).storedIn = hs.Out.Applied
-	if !hs.Host.Alive(target) || hs.Sickness(target).Impaired() {
+	if p := hs.PeerState(target); !p.Alive || p.Sickness.Impaired() {
 		hs.target(target).outage = true
 	}
 	return nil

@@ -110,9 +110,9 @@ func (ot *Table) WaitsForBusy(now timing.Time, op *Op) bool {
 	if op.Req != nil && !op.Req.MayWait() {
 		return false
 	}
-	until := ot.BusyUntil(ot.Opts.ID)
+	until := ot.PeerState(ot.Opts.ID).BusyUntil
 	for _, id := range op.IDs {
-		until = max(until, ot.BusyUntil(id))
+		until = max(until, ot.PeerState(id).BusyUntil)
 	}
 	soon := now + timing.DeadlineGroup // an operation may end a group early
 	if until <= soon {

@@ -271,7 +271,7 @@ func (ot *Table) RequireOf(op *Op, choice quorum.Choice, write bool, nodes []quo
 	held := -1
 	for i, id := range op.IDs {
 		switch {
-		case i == op.Self || ot.Host.Alive(id):
+		case i == op.Self || ot.Alive(id):
 		case held < 0 && i < op.Replicas && ot.HeldDown(id):
 			held = i
 		default:

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -94,21 +93,8 @@ func (en *Env) IsPrimary() bool {
 	return en.Place.Leads() && en.PrimaryIndex() == en.Place.Self
 }
 
-// BusyUntil is Options.BusyUntil, or 0 without that option.
-func (en *Env) BusyUntil(id object.NodeID) timing.Time {
-	if en.Opts.BusyUntil == nil {
-		return 0
-	}
-	return en.Opts.BusyUntil(id)
-}
-
 // OwnDC returns this node's datacenter.
-func (en *Env) OwnDC() string {
-	if en.Opts.DC != "" {
-		return en.Opts.DC
-	}
-	return en.Place.dcOf(en.Opts.ID)
-}
+func (en *Env) OwnDC() string { return en.Place.dcOf(en.Opts.ID) }
 
 // LocalDC returns the datacenter that LOCAL_ONE and LOCAL_QUORUM count in: that of the node whose client it is.
 func (en *Env) LocalDC(r *request.Call) string {
@@ -223,44 +209,40 @@ func (en *Env) UsesHome() { en.homeUntil = en.Host.Now().Add(homeLasts) }
 
 func (en *Env) heedsLateness() bool { return en.homeUntil == 0 || en.homeUntil <= en.Host.Now() }
 
-// Overdue is Options.Overdue, or false without that option. See also UsesHome.
-func (en *Env) Overdue(id object.NodeID) bool {
-	return en.Opts.Overdue != nil && en.Opts.Overdue(id) && en.heedsLateness()
+// PeerState is Host.Peer, without lateness while the partition ignores it: see UsesHome.
+func (en *Env) PeerState(id object.NodeID) Peer {
+	p := en.Host.Peer(id)
+	if late := p.Sickness == sickness.Late; (late || p.Overdue) && !en.heedsLateness() {
+		p.Overdue = false
+		if late {
+			p.Sickness = sickness.Healthy
+		}
+	}
+	return p
 }
 
-// Sickness is Options.Sickness, or Healthy without that option. See also UsesHome.
-func (en *Env) Sickness(id object.NodeID) sickness.State {
-	if en.Opts.Sickness == nil {
-		return sickness.Healthy
-	}
-	if s := en.Opts.Sickness(id); s != sickness.Late || en.heedsLateness() {
-		return s
-	}
-	return sickness.Healthy
-}
+// Alive reports whether a member is thought to be reachable. This node always is.
+func (en *Env) Alive(id object.NodeID) bool { return id == en.Opts.ID || en.Host.Peer(id).Alive }
 
 // HeldDown reports whether a node that does not count as alive may be asked by an operation whose level cannot be met without it.
 // Such a node is never part of a needed majority, because no ballot counts on it: a transaction would be admitted and could never run.
 func (en *Env) HeldDown(id object.NodeID) bool {
-	return en.Opts.HeldDown != nil && en.Opts.HeldDown(id) &&
-		Majority(en.Place.Replicas, func(i int) bool { return i == en.Place.Self || en.Host.Alive(en.Place.IDs[i]) })
+	return en.Host.Peer(id).HeldDown && Majority(en.Place.Replicas, func(i int) bool { return en.Alive(en.Place.IDs[i]) })
 }
 
 // Sick reports whether a node is to be chosen last.
-func (en *Env) Sick(id object.NodeID) bool { return en.Sickness(id).Sick() }
+func (en *Env) Sick(id object.NodeID) bool { return en.PeerState(id).Sick() }
 
 // Avoided reports whether a node is the last choice to run an operation at a level.
 func (en *Env) Avoided(level quorum.Level, id object.NodeID) bool {
-	return en.Sick(id) || !level.Local() && en.CutOff(id)
+	return en.PeerState(id).Avoided(level)
 }
 
 // Healthy reports whether a node is alive and not sick.
 func (en *Env) Healthy(id object.NodeID) bool {
-	return (id == en.Opts.ID || en.Host.Alive(id)) && !en.Sick(id)
+	p := en.PeerState(id)
+	return p.Alive && !p.Sick()
 }
-
-// CutOff is Options.CutOff, or false without that option.
-func (en *Env) CutOff(id object.NodeID) bool { return en.Opts.CutOff != nil && en.Opts.CutOff(id) }
 
 // Preferred returns the index of the first healthy node of the list that fits, or else of the first live node that fits; -1 if there is none.
 // A node that is cut off counts as sick.
@@ -270,9 +252,9 @@ func (en *Env) Preferred(fits func(i int) bool) int { return en.PreferredAt(quor
 func (en *Env) PreferredAt(level quorum.Level, fits func(i int) bool) int {
 	sick := -1
 	for i, id := range en.Place.IDs[:en.Place.Lead] {
-		switch {
-		case i != en.Place.Self && !en.Host.Alive(id) || !fits(i):
-		case !en.Avoided(level, id):
+		switch p := en.PeerState(id); {
+		case !p.Alive || !fits(i):
+		case !p.Avoided(level):
 			return i
 		case sick < 0:
 			sick = i
@@ -292,7 +274,8 @@ func (en *Env) HealthyMajority() bool {
 // PromptMajority reports whether the register can do without the owners that are overdue.
 func (en *Env) PromptMajority() bool {
 	return Majority(en.Place.Replicas, func(i int) bool {
-		return i == en.Place.Self || en.Host.Alive(en.Place.IDs[i]) && !en.Overdue(en.Place.IDs[i])
+		p := en.PeerState(en.Place.IDs[i])
+		return i == en.Place.Self || p.Alive && !p.Overdue
 	})
 }
 

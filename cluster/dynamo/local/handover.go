@@ -44,7 +44,8 @@ func (en *Env) FollowsSpan(stamp object.HLC) bool {
 }
 
 func (en *Env) isSilent(id object.NodeID) bool {
-	return id != en.Opts.ID && en.Overdue(id) && en.Host.Alive(id)
+	p := en.PeerState(id)
+	return id != en.Opts.ID && p.Overdue && p.Alive
 }
 
 // OrderRecord makes the feed deliver the record of a write after the records of former primaries.

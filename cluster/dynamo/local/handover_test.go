@@ -29,13 +29,15 @@ type standIn struct {
 func newStandIn() *standIn {
 	s := new(standIn)
 	s.env.Host = s
-	s.env.Opts = &Options{ID: secondNode, Outbox: outbox.New(secondNode, 0), Overdue: func(id object.NodeID) bool { return id == s.overdue }}
+	s.env.Opts = &Options{ID: secondNode, Outbox: outbox.New(secondNode, 0)}
 	s.env.Place = Placement{IDs: []object.NodeID{firstNode, secondNode, thirdNode}, Self: 1, Lead: 3, Other: 3}
 	s.relayHost.store = memstore.New()
 	return s
 }
 
-func (s *standIn) Alive(id object.NodeID) bool { return id != s.dead }
+func (s *standIn) Peer(id object.NodeID) Peer {
+	return Peer{Alive: id != s.dead, Overdue: id == s.overdue}
+}
 
 // relayHost is a node whose peers have delivered nothing.
 type relayHost struct {

@@ -4,6 +4,7 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/outbox"
+	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/rollback"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -34,9 +35,8 @@ type Host interface {
 	// how far it was pushed ahead would stamp writes below rows that it holds. While there is no such ceiling, the error is ErrClockCeiling.
 	Observe(peer object.HLC) error
 
-	// Alive reports whether a member is thought to be reachable. One whose clock is too far ahead must not be: it is heard,
-	// but all that it says is refused, and as a primary it could promise nothing.
-	Alive(object.NodeID) bool
+	// Peer returns the state of a member, or of this node. It is called several times for each operation.
+	Peer(object.NodeID) Peer
 	// HintRoom reports whether the node takes more hints: those of all its partitions together are bounded.
 	HintRoom() bool
 	// ReadBegins, ReadTook and Hedge are those of the node's Pace.
@@ -49,12 +49,37 @@ type Host interface {
 	Parse(slot object.Slot, body []byte) (request.ForwardedOp, error)
 }
 
+// Peer is the state of a member in one node's view. The zero Peer is a node that is down.
+type Peer struct {
+	// Alive says that the member is thought to be reachable. The node itself always is. A member whose clock is too far ahead is not:
+	// its messages are refused, and as a primary it could promise nothing.
+	Alive bool
+	// HeldDown says that the member is up, and is not Alive only because it has failed too often. See Env.HeldDown.
+	HeldDown bool
+	// CutOff says that the member is alive and in this datacenter, but most of the cluster cannot reach it. Only the local levels prefer it.
+	CutOff bool
+	// Overdue says that the member is silent at present, while other nodes answer. It may be wrong at any time.
+	Overdue bool
+	// Sickness is the state that the member has announced, or sickness.Late.
+	Sickness sickness.State
+	// BusyUntil is the time until which the member counts as busy with a large step. Operations that depend on it do not time out earlier.
+	BusyUntil timing.Time
+}
+
+// Sick reports whether the member is avoided as a primary and by reads.
+func (p Peer) Sick() bool { return p.Sickness.Sick() }
+
+// AnnouncesSickness is Sick, except for a late member. That member keeps its slots in the clients' maps, so it keeps them in listings too.
+func (p Peer) AnnouncesSickness() bool { return p.Sick() && p.Sickness != sickness.Late }
+
+// Avoided reports whether the member is the last choice to run an operation at a level.
+func (p Peer) Avoided(level quorum.Level) bool { return p.Sick() || p.CutOff && !level.Local() }
+
 // Options are what a partition's core is made of.
 type Options struct {
 	ID     object.NodeID
 	Inc    object.Incarnation
 	Secret object.Secret
-	DC     string // this node's datacenter; empty: the one that the ring has for it
 	// NoHints says that the node keeps no hints in any partition, so that a new one need not look for its own.
 	NoHints bool
 	// Founds says that nobody has run a write of the partition yet.
@@ -102,17 +127,6 @@ type Options struct {
 	Checkpoints Checkpoints
 	// Elements has what was read lately of long collections; nil keeps nothing. The driver tells it of rows that it removes itself: see Batch.
 	Elements *elementcache.Cache
-	// BusyUntil returns until when a node counts as busy with a large step; nil: no node ever is. Operations that depend on the node do not time
-	// out before that.
-	BusyUntil func(object.NodeID) timing.Time
-	// HeldDown reports whether a node is up although Host.Alive is false; nil: none is. See Env.HeldDown.
-	HeldDown func(object.NodeID) bool
-	// CutOff reports whether most of the cluster cannot reach a live node of this datacenter, which may be this node; nil: none is cut off.
-	CutOff func(object.NodeID) bool
-	// Sickness returns the state that a node has announced, or sickness.Late; nil: all are healthy.
-	Sickness func(object.NodeID) sickness.State
-	// Overdue reports whether a node is silent at present, while other nodes answer. It may be wrong at any time. nil: none is.
-	Overdue func(object.NodeID) bool
 	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
 	Working func(ring.Partition, timing.Work)
 	// AuditChanged is called within a step that may change a settled AuditStatus. It may be nil.

@@ -76,7 +76,7 @@ func (rs Reserve) full(id object.NodeID) bool { return rs.Opts.Disks != nil && r
 // hasSpace reports whether owner i is alive, and not known to be full.
 func (rs Reserve) hasSpace(i int) bool {
 	id := rs.Place.IDs[i]
-	return (i == rs.Place.Self || rs.Host.Alive(id)) && !rs.full(id)
+	return (i == rs.Place.Self || rs.Alive(id)) && !rs.full(id)
 }
 
 // lacks reports whether the live owners meet a level only together with full owners.
@@ -89,7 +89,7 @@ func (rs Reserve) lacks(level quorum.Choice, localDC string) bool {
 		return false
 	}
 	for i, id := range rs.Place.IDs {
-		if i != rs.Place.Self && !rs.Host.Alive(id) {
+		if i != rs.Place.Self && !rs.Alive(id) {
 			t.Fail(i)
 		}
 	}
@@ -176,5 +176,5 @@ func removesRows(r *Effects) bool {
 
 // FreesSpaceOf reports whether a node is full, and the rows of this step remove data. As a hint they would be refused along with their batch.
 func (en *Env) FreesSpaceOf(id object.NodeID) bool {
-	return en.Sickness(id) == sickness.DiskFull && removesRows(&en.Out.Ready)
+	return en.PeerState(id).Sickness == sickness.DiskFull && removesRows(&en.Out.Ready)
 }

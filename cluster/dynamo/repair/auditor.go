@@ -70,7 +70,7 @@ func (a *Auditor) Status() AuditStatus {
 	s.Passing = a.pass != nil
 	s.AllAlive = true
 	for _, id := range en.Place.IDs {
-		s.AllAlive = s.AllAlive && (id == en.Opts.ID || en.Host.Alive(id))
+		s.AllAlive = s.AllAlive && (id == en.Opts.ID || en.Alive(id))
 	}
 	return s
 }

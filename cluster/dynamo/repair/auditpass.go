@@ -50,7 +50,7 @@ type auditRange struct {
 func (ap *auditPass) beginRange(now timing.Time) {
 	r := &auditRange{span: ap.Place.Span(), owners: []auditMember{{id: ap.Opts.ID}}, until: now + ap.Opts.Limits.RoundTimeout}
 	for _, id := range ap.Place.IDs {
-		if id != ap.Opts.ID && ap.Host.Alive(id) {
+		if id != ap.Opts.ID && ap.Alive(id) {
 			r.owners = append(r.owners, auditMember{id: id})
 		}
 	}
@@ -118,7 +118,7 @@ func (r *auditRange) routine() bool {
 // ask asks for what the stage needs. It may add to the batch.
 func (ap *auditPass) ask(now timing.Time) {
 	r := ap.run
-	if now >= r.until || !ap.IsPrimary() || slices.ContainsFunc(r.owners[1:], func(o auditMember) bool { return !ap.Host.Alive(o.id) }) {
+	if now >= r.until || !ap.IsPrimary() || slices.ContainsFunc(r.owners[1:], func(o auditMember) bool { return !ap.Alive(o.id) }) {
 		ap.abortRange()
 		return
 	}

@@ -157,7 +157,7 @@ func (cd *Conductor) Begin(now timing.Time) {
 	for _, id := range r.members {
 		switch {
 		case id == cd.Opts.ID:
-		case !cd.Host.Alive(id):
+		case !cd.Alive(id):
 			r.purges = false
 		case cd.Place.Owns(id):
 			r.owners = append(r.owners, id)

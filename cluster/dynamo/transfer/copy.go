@@ -85,7 +85,7 @@ func (tr *Transfers) enough(t *transfer) bool {
 	}
 	for _, id := range tr.Place.Ring.PreferenceList(tr.Place.Number) {
 		// Survivors of a recovery take each other for dead until all have the new ring.
-		if !had(id) && (tr.Host.Alive(object.NodeID(id)) || tr.Place.Ring.Awaits(id)) {
+		if !had(id) && (tr.Alive(object.NodeID(id)) || tr.Place.Ring.Awaits(id)) {
 			return false
 		}
 	}

@@ -236,7 +236,7 @@ func (tr *Transfers) Move(now timing.Time) {
 		tr.active = nil
 	case t.role == Heal:
 		tr.healFromNext(now, t)
-	case t.role == Repair && tr.Host.Alive(t.copies.From):
+	case t.role == Repair && tr.Alive(t.copies.From):
 		tr.beginByJournal(t, t.copies.From)
 	case t.role == Repair:
 		tr.pause(now, t)
@@ -269,7 +269,7 @@ func (tr *Transfers) choose(t *transfer, candidates []ring.NodeID, fit func(obje
 	for _, c := range candidates {
 		id := object.NodeID(c)
 		switch {
-		case id == tr.Opts.ID || !fit(id) || !tr.Host.Alive(id):
+		case id == tr.Opts.ID || !fit(id) || !tr.Alive(id):
 		case id == t.last:
 			again = id
 		default:

@@ -303,7 +303,7 @@ func (hs *holds) prolong(now timing.Time) {
 		if h.entry != nil || min(h.yieldAt, h.endAt) > now {
 			continue
 		}
-		until := hs.BusyUntil(h.id.Node)
+		until := hs.PeerState(h.id.Node).BusyUntil
 		more := max(min(until-h.endAt, timing.MaxBusyWait-h.prolonged), 0)
 		h.yieldAt, h.endAt, h.prolonged = max(h.yieldAt, until), h.endAt+more, h.prolonged+more
 	}

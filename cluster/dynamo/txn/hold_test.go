@@ -9,14 +9,21 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
+type peerHost struct {
+	local.Host
+	peer func(object.NodeID) local.Peer
+}
+
+func (h peerHost) Peer(id object.NodeID) local.Peer { return h.peer(id) }
+
 func TestHoldsOfBusyCoordinatorsLastLonger(t *testing.T) {
 	const busy, idle, second = 1, 2, 1000 * timing.Millisecond
 	var now timing.Time
-	hs := holds{Env: &local.Env{Opts: &local.Options{BusyUntil: func(id object.NodeID) timing.Time {
+	hs := holds{Env: &local.Env{Host: peerHost{peer: func(id object.NodeID) local.Peer {
 		if id == busy {
-			return now + 2*second
+			return local.Peer{BusyUntil: now + 2*second}
 		}
-		return 0
+		return local.Peer{}
 	}}}}
 	for _, node := range []object.NodeID{busy, idle} {
 		hs.all = append(hs.all, &hold{id: object.Stamp{Node: node}, ticket: locks.Ticket{Held: true}, yieldAt: second, endAt: 30 * second})

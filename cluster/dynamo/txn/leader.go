@@ -69,7 +69,7 @@ func (l *leader) leads() bool { return l.proposer != nil && l.proposer.Leads() }
 func (l *leader) holds(b wire.Ballot) bool { return l.proposer != nil && l.proposer.Ballot() == b }
 
 func (l *leader) reaches(owner int) bool {
-	return owner == l.Place.Self || l.Host.Alive(l.Place.IDs[owner])
+	return owner == l.Place.Self || l.Alive(l.Place.IDs[owner])
 }
 
 // mayWin reports whether this node is on the list and has its register, and a majority seems to be alive.
@@ -164,9 +164,9 @@ func (l *leader) ask(now timing.Time) {
 // asks reports whether another owner is sent the latest round.
 func (l *leader) asks(id object.NodeID) bool {
 	if l.spares {
-		return l.Host.Alive(id) && !l.hints.Spares(id)
+		return l.Alive(id) && !l.hints.Spares(id)
 	}
-	return l.Host.Alive(id) || l.HeldDown(id)
+	return l.Alive(id) || l.HeldDown(id)
 }
 
 // promiseTime estimates how much longer promises take because of the entries that they carry. Each repeated Prepare gets them all again.
@@ -337,7 +337,7 @@ type detour struct {
 // has a version is no sign of life, so a failover takes no detour.
 func (d *detour) consider(v *Voter, from object.NodeID, b wire.Ballot) (begun bool) {
 	en := v.en
-	if !en.Place.Precedes(b.Node) || !en.IsPrimary() || !slices.Contains(en.Place.IDs[:en.Place.Lead], from) || !en.Host.Alive(from) {
+	if !en.Place.Precedes(b.Node) || !en.IsPrimary() || !slices.Contains(en.Place.IDs[:en.Place.Lead], from) || !en.Alive(from) {
 		return false
 	}
 	if en.Sick(b.Node) || b.Compare(d.ballot) <= 0 || b.Compare(v.need().Version().Ballot) <= 0 {
@@ -349,7 +349,7 @@ func (d *detour) consider(v *Voter, from object.NodeID, b wire.Ballot) (begun bo
 
 // inUse reports whether there is a detour, and ends a detour that is not needed or not possible any more.
 func (d *detour) inUse(en *local.Env) bool {
-	if d.via != 0 && (!en.IsPrimary() || !en.Host.Alive(d.via) || !d.fits(&en.Place)) {
+	if d.via != 0 && (!en.IsPrimary() || !en.Alive(d.via) || !d.fits(&en.Place)) {
 		d.via = 0
 	}
 	return d.via != 0

@@ -258,7 +258,7 @@ func (l *lender) decide(now timing.Time, op *inflight.Op, h *hold, e *register.P
 			l.answerOnApply(op, h)
 		}
 		return true
-	case s.Kind == wire.StepOutcome && !s.Last && h != nil && !h.yields && (s.ID.Node == l.Opts.ID || l.Host.Alive(s.ID.Node)):
+	case s.Kind == wire.StepOutcome && !s.Last && h != nil && !h.yields && (s.ID.Node == l.Opts.ID || l.Alive(s.ID.Node)):
 		s.Reply.Verdict = wire.VerdictRunning
 	default:
 		l.abort(op, h)

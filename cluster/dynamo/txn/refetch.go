@@ -70,7 +70,7 @@ func (f *refetch) begin(now timing.Time, b wire.Ballot) {
 
 func (f *refetch) ask(now timing.Time) {
 	for _, id := range f.waits {
-		if f.Host.Alive(id) {
+		if f.Alive(id) {
 			f.Out.Send(id, &wire.Prepare{Header: f.Out.Header(f.id, 0), Ballot: f.ballot})
 		}
 	}

@@ -161,7 +161,7 @@ func (t *tries) question(s *search) *wire.Recall {
 func (t *tries) ask(now timing.Time, s *search) (open bool) {
 	due := s.askAt <= now
 	for i, id := range t.Place.IDs {
-		if s.answered.Has(i) || !t.Host.Alive(id) {
+		if s.answered.Has(i) || !t.Alive(id) {
 			continue
 		}
 		open = true

@@ -345,7 +345,7 @@ func (v *Voter) Tick(now timing.Time) (own bool) {
 	primary := en.PrimaryIndex()
 	if primary >= 0 && primary != en.Place.Self {
 		en.Out.Send(en.Place.IDs[primary], &wire.Remind{Header: en.Out.Header(0, 0)})
-		if !v.Paused() && en.Sickness(en.Opts.ID).Impaired() {
+		if !v.Paused() && en.PeerState(en.Opts.ID).Sickness.Impaired() {
 			v.reminder.at = now + timing.SickRest
 		}
 	}

@@ -48,7 +48,7 @@ func (w *waits) check(now timing.Time) {
 	}
 	w.checkAt = 0
 	for _, h := range w.tx.lender.all {
-		if h.entry == nil && now < h.yieldAt || now < w.tx.BusyUntil(h.id.Node) {
+		if h.entry == nil && now < h.yieldAt || now < w.tx.PeerState(h.id.Node).BusyUntil {
 			w.moving.Add(h.ticket.Keys)
 		}
 	}

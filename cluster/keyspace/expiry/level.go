@@ -82,7 +82,7 @@ func (l *Levels) hasMajority(slot object.Slot) bool {
 	}
 	replicas, up := l.o.View.Ring().Lookup(ring.Slot(slot)), 0
 	for _, id := range replicas {
-		if l.o.View.Reachable(object.NodeID(id)) || l.o.View.HeldDown(object.NodeID(id)) {
+		if p := l.o.View.Peer(object.NodeID(id)); p.Alive || p.HeldDown {
 			up++
 		}
 	}

@@ -1,7 +1,6 @@
 package multiread
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -33,7 +32,7 @@ type choice struct {
 const keptChoices = 6
 
 func newChooser(host Host, o *Options) chooser {
-	return chooser{host: host, opt: o, dc: cmp.Or(o.DC, o.Ring.DC(ring.NodeID(o.Self)))}
+	return chooser{host: host, opt: o, dc: o.Ring.DC(ring.NodeID(o.Self))}
 }
 
 func (c *chooser) list(s object.Slot) []ring.NodeID { return c.opt.Ring.Lookup(ring.Slot(s)) }
@@ -110,7 +109,7 @@ func (c *chooser) rank(s object.Slot, id object.NodeID, dc string) uint64 {
 		return 0
 	case id == c.opt.Self:
 		return 1
-	case c.opt.Sick != nil && c.opt.Sick(id):
+	case c.opt.Sick(id):
 		return 4*class + h
 	case id == c.opt.Avoid:
 		return 3 * class

@@ -29,8 +29,6 @@ type Options struct {
 	Self object.NodeID
 	Inc  object.Incarnation
 	Ring *ring.Ring
-	// DC is the datacenter of Self; empty: the one that Ring has for it.
-	DC string
 	// Number is unique among the reads of this incarnation: see NumberOf. It also spreads the reads over the replicas.
 	Number uint64
 	// Keys may repeat, but not within a Part that is evaluated.
@@ -50,7 +48,7 @@ type Options struct {
 	Avoid object.NodeID
 	// HasRoom is that of object.Budget.
 	HasRoom func(bytes int) bool
-	// Sick reports whether a node is asked only if the level needs it; nil: none is.
+	// Sick reports whether a node is asked only if the level needs it.
 	Sick func(object.NodeID) bool
 	// Secret is that of object.Input.
 	Secret *object.Secret
@@ -350,5 +348,5 @@ func (r *Read) Tick(now timing.Time) {
 
 // awaitsSick reports whether a node that has turned sick has yet to answer. Later reads avoid that node, so a hedge needs no budget.
 func (r *Read) awaitsSick() bool {
-	return r.opt.Sick != nil && slices.ContainsFunc(r.window.requests, func(q nodeRead) bool { return r.opt.Sick(q.to) })
+	return slices.ContainsFunc(r.window.requests, func(q nodeRead) bool { return r.opt.Sick(q.to) })
 }

@@ -40,6 +40,7 @@ func newRig(t *testing.T, nodes, keys int) *rig {
 		t.Fatal(err)
 	}
 	g := &rig{clock: object.HLCOf(1000), Options: Options{Self: 1, Ring: r, Number: 1, Level: quorum.Quorum, Timeout: 800 * timing.Millisecond}}
+	g.Sick = func(object.NodeID) bool { return false }
 	g.digests, g.own = map[object.Slot]uint64{}, map[object.Slot]uint64{}
 	g.SlotOf = func(k object.KeyRef) object.Slot {
 		n, _ := strconv.Atoi(string(k.Name))

@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -50,7 +49,8 @@ func (c *Courier) Ring() *ring.Ring { return c.View.Ring() }
 // Healthy implements span.Courier.
 func (c *Courier) Healthy(id object.NodeID) bool {
 	v := c.View
-	return v.SicknessOf(id) == sickness.Healthy && (id == v.ID || v.Reachable(id) && !c.Links.Crowded(id))
+	p := v.Peer(id)
+	return !p.Sick() && (id == v.ID || p.Alive && !c.Links.Crowded(id))
 }
 
 // NewCall implements span.Courier.

@@ -94,7 +94,8 @@ func (rs *Reader) Usable() bool { return !rs.View.Alone() && !rs.View.Sick(rs.Vi
 
 // Begin starts a read, and adds the node's part of the options. Either Await or Each must follow.
 func (rs *Reader) Begin(m *Read, now timing.Time, o multiread.Options) {
-	o.Self, o.Inc, o.Ring, o.DC, o.Timeout = rs.View.ID, rs.View.Inc, rs.View.Ring(), rs.View.DC, rs.View.Timeout
+	o.Self, o.Inc = rs.View.ID, rs.View.Inc
+	o.Ring, o.Timeout = rs.View.Ring(), rs.View.Timeout
 	o.HasRoom, o.Sick = rs.hasRoom, rs.sick
 	o.Secret = rs.secret
 	// There is room for two rounds, and for the late replies of the previous window. A further reply counts as lost.

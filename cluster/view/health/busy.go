@@ -1,6 +1,7 @@
 package health
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -32,9 +33,12 @@ type Busy struct {
 	self    atomic.Bool  // this node is busy
 	stalled atomic.Int64 // the timing.Time until which AnyStall is true
 
+	// nodes has the timing.Time until which operations wait for a node; this node is among them. It is nil until a node is busy. The map is
+	// replaced, never changed. Writers hold mu.
+	nodes atomic.Pointer[map[object.NodeID]*atomic.Int64]
+
 	mu       sync.Mutex // taken with the mutexes of partitions held
 	steps    []*BusyStep
-	nodes    map[object.NodeID]timing.Time // until when operations wait for a node; this node is among them
 	stalls   map[object.NodeID]timing.Time // until when a node counts as stalled
 	large    timing.Time                   // until when large work, and not only a write stall, makes this node busy
 	working  timing.Time                   // until when the latest Progress counts
@@ -122,7 +126,7 @@ func (s *BusyStep) counts(now timing.Time) bool { return now-s.began >= busyAfte
 func (b *Busy) Tick(now timing.Time) {
 	stall := timing.Time(b.stall())
 	// The other nodes take over the work of a sick node, and must not wait for it.
-	awaited := stall >= busyAfter && stall < longestStall && !b.view.SicknessOf(b.view.ID).Impaired()
+	awaited := stall >= busyAfter && stall < longestStall && !b.view.Peer(b.view.ID).Sickness.Impaired()
 	if awaited {
 		b.markStalled(b.view.ID, now)
 	}
@@ -159,7 +163,7 @@ func (b *Busy) refresh(now, stall timing.Time, awaited bool) bool {
 	case awaited:
 		b.markLocked(b.view.ID, now+b.view.Timeout)
 	default:
-		if b.self.Load() && b.nodes[b.view.ID] <= now {
+		if b.self.Load() && b.Until(b.view.ID) <= now {
 			b.self.Store(false)
 		}
 		return false
@@ -196,10 +200,14 @@ func (b *Busy) markLargeLocked(now timing.Time) {
 }
 
 func (b *Busy) markLocked(id object.NodeID, until timing.Time) {
-	if b.nodes == nil {
-		b.nodes = make(map[object.NodeID]timing.Time)
+	nodes := b.busyNodes()
+	if nodes[id] == nil {
+		grown := map[object.NodeID]*atomic.Int64{id: new(atomic.Int64)}
+		maps.Copy(grown, nodes)
+		b.nodes.Store(&grown)
+		nodes = grown
 	}
-	b.nodes[id] = max(b.nodes[id], until)
+	nodes[id].Store(max(nodes[id].Load(), int64(until)))
 	if id == b.view.ID {
 		b.self.Store(true)
 	}
@@ -230,20 +238,26 @@ func (b *Busy) Large() bool {
 	return now < b.large
 }
 
-// Until implements local.Options.BusyUntil.
+func (b *Busy) busyNodes() map[object.NodeID]*atomic.Int64 {
+	if nodes := b.nodes.Load(); nodes != nil {
+		return *nodes
+	}
+	return nil
+}
+
+// Until returns local.Peer.BusyUntil. It takes no lock.
 func (b *Busy) Until(id object.NodeID) timing.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.nodes[id]
+	if until := b.busyNodes()[id]; until != nil {
+		return timing.Time(until.Load())
+	}
+	return 0
 }
 
 // AnyWithin reports whether any node is busy, or was busy less than d ago.
 func (b *Busy) AnyWithin(d time.Duration) bool {
 	since := b.view.Time() - timing.Time(d)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, until := range b.nodes {
-		if until > since {
+	for _, until := range b.busyNodes() {
+		if timing.Time(until.Load()) > since {
 			return true
 		}
 	}

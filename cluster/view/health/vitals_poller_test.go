@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/view"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
 func TestVitalsRoundTrip(t *testing.T) {
@@ -25,7 +26,7 @@ func TestNodeComparesItselfWithItsDatacenter(t *testing.T) {
 		t.Fatal(err)
 	}
 	for self, want := range map[object.NodeID][]object.NodeID{1: {2, 3}, 2: {3}} {
-		s := poller{view: view.New(view.Options{ID: self, Alive: func(object.NodeID) bool { return true }})}
+		s := poller{view: view.New(view.Options{ID: self, Detect: coretest.AllAlive})}
 		s.view.Switch(r)
 		if got := s.reachable(); !slices.Equal(got, want) {
 			t.Errorf("node %d asks %v, want %v", self, got, want)

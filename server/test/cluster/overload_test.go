@@ -184,22 +184,10 @@ func TestPartsOfAReadShareABudget(t *testing.T) {
 
 const errMemory = "OOM the command needs more memory than memory.limit leaves free; nothing was stored. Work on the data in parts, or raise memory.limit"
 
-// oneSick is gossip in which one node is sick for good.
-type oneSick object.NodeID
-
-func (s oneSick) Sickness(id object.NodeID) sickness.State {
-	if id == object.NodeID(s) {
-		return sickness.DiskSlow
-	}
-	return sickness.Healthy
-}
-
-func (oneSick) AnnounceSickness(sickness.State) {}
-
 func TestReadsAvoidASickNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sick = 3
-		w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, Sickness: oneSick(sick)})
+		w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 3, Replicas: 3, Sickness: map[object.NodeID]sickness.State{sick: sickness.DiskSlow}})
 		c := w.Servers[0].DialForward()
 		keys, values := storeKeys(c, 40)
 		var asked atomic.Int64
