@@ -21,7 +21,7 @@ func newSweeper(n *Node, o *Options) *expiry.Sweeper {
 		View: n.view, Store: n.store, Left: n.left, Counts: &n.counts, Warmer: n.warmer, Asks: n.asks, Logger: n.log,
 		Partition: func(i int) expiry.Partition { return &n.partitions[i] },
 		NewWriter: func() expiry.Writer { return &backgroundWriter{node: n} }, Workers: o.Sizes.Expirers,
-		Policy: func() evict.Policy { return n.evictor.Policy() }, WriteLevel: o.WriteLevel, Lifetime: o.Lifetime,
+		Policy: func() evict.Policy { return n.evictor.Policy() }, Rules: o.Rules,
 	})
 }
 

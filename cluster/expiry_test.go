@@ -585,7 +585,7 @@ func TestEvictionPassesOverKeysThatNeedAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const sessions, pages = 400, 100
 		c := newTestCluster(t, 3, 3, func(o *Options) {
-			o.WriteLevel = func(name []byte) quorum.Choice {
+			o.Rules.WriteLevel = func(name []byte) quorum.Choice {
 				if name[0] == 'p' {
 					return quorum.Choice{Level: quorum.One}
 				}
@@ -644,9 +644,9 @@ func TestRemovalWithoutMajority(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/sweep=%v", tc.name, sweep), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					c := newTestCluster(t, tc.replicas, tc.replicas, func(o *Options) {
-						o.WriteLevel = func([]byte) quorum.Choice { return quorum.Choice{Level: tc.level} }
+						o.Rules.WriteLevel = func([]byte) quorum.Choice { return quorum.Choice{Level: tc.level} }
 						if tc.cache {
-							o.Lifetime = func([]byte) time.Duration { return time.Hour }
+							o.Rules.Lifetime = func([]byte) int64 { return time.Hour.Milliseconds() }
 						}
 					})
 					n := c.nodes[0]
@@ -687,8 +687,8 @@ func TestRemovalWithoutMajority(t *testing.T) {
 func TestWorkersShareTheWaitForAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestCluster(t, 2, 2, func(o *Options) {
-			o.WriteLevel = func([]byte) quorum.Choice { return quorum.Choice{Level: quorum.One} }
-			o.Lifetime = func([]byte) time.Duration { return time.Hour }
+			o.Rules.WriteLevel = func([]byte) quorum.Choice { return quorum.Choice{Level: quorum.One} }
+			o.Rules.Lifetime = func([]byte) int64 { return time.Hour.Milliseconds() }
 		})
 		time.Sleep(time.Second)
 		c.Down[1].Store(true)

@@ -39,7 +39,7 @@ func newStringCache(version func(key []byte) ([16]byte, bool), limit int, partit
 }
 
 // Get implements rows.LargeStrings.
-func (c *stringCache) Get(slot object.Slot, key []byte, _ bool) (rows.LargeString, bool) {
+func (c *stringCache) Get(slot object.Slot, key []byte) (rows.LargeString, bool) {
 	if c.counts[slot%countedSlots].Load() == 0 {
 		return rows.LargeString{}, false
 	}

@@ -44,7 +44,7 @@ func (n *Node) openMaintenance(o *Options) {
 	n.mover = maintain.NewMover(mover)
 	n.repairer = maintain.NewRepairer(maintain.RepairOptions{
 		Self: n.id, Node: node, Asks: n.asks, Clock: n.clock, Logger: n.log, Sync: n.store.Sync, BeforeMove: node.fetchPurged,
-		Interval: o.RepairInterval, Bandwidth: n.bandwidth, Cache: func() bool { return n.coordinator.Options.HasCache() }, Disks: o.Disks,
+		Interval: o.RepairInterval, Bandwidth: n.bandwidth, Cache: o.Rules.HasCache, Disks: o.Disks,
 		Background: n.store.Background,
 	})
 	configured, interval := o.ScrubRate, o.ScrubInterval

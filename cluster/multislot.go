@@ -25,7 +25,7 @@ type MultiSlot struct {
 	Deferred bool
 	// Program is set if the operation finds keys while it runs.
 	Program Program
-	// Portable says that Options.Parse can read the operation's body for AnySlot. If the keys are hot, a copy of the operation then runs in
+	// Portable says that Member.Parse can read the operation's body for AnySlot. If the keys are hot, a copy of the operation then runs in
 	// a batch on any node, and the operation only takes the reply.
 	Portable bool
 	// Confirm is that of span.Transaction. A call that has it is never Portable, and fails with ErrUnconfirmed on a standalone node.

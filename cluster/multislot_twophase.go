@@ -16,7 +16,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// AnySlot is the slot that Options.Parse gets for the body of a call with MultiSlot.Portable. The result must set Needs.Spanning.
+// AnySlot is the slot that Member.Parse gets for the body of a call with MultiSlot.Portable. The result must set Needs.Spanning.
 const AnySlot object.Slot = object.SlotCount
 
 var errNotSpanning = errors.New("cluster: the operation cannot run over several slots")

@@ -260,39 +260,11 @@ func (n *Node) Latest() object.HLC { return n.clock.Latest() }
 // openPartitions makes the cores of all partitions, and tries to open them.
 func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	n.elements = elementcache.NewSized(int(o.Sizes.ElementBytes), int(o.Sizes.WindowBytes))
-	hints := untilDamage(o.Engine.Skim)
-	opts := local.Options{
-		ID: n.id, Inc: n.view.Inc, Secret: n.secret, NoHints: holdsNone(hints, object.SpaceHint),
-		Limits: local.Limits{HintWindow: timing.Time(o.HintWindow)}, Elements: n.elements,
-		Progress: n.busy.Progress, Working: func(p ring.Partition, w timing.Work) { n.partitions[p].workedLocked(w) },
-		KeepReceipt: n.receipts.log.Keep, Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors,
-		AuditChanged: n.repairer.Auditor().Changed,
-	}
-	opts.WeakWrite = n.sweeper.Levels.WeakWrite
-	opts.Snapshot = n.long.snapshot
-	opts.Bundles = true
-	opts.TimeConfirmed, opts.WallMillis = n.clock.Confirmed, func() int64 { return n.clock.Times().Wall }
-	opts.Skim, opts.Outbox = hints, o.Outbox
-	opts.Peek, opts.SyncTransactions = n.store.Get, o.SyncTransactions
-	opts.HasRoom, opts.LargeStrings = o.HasRoom, newStringCache(o.Engine.LongRowVersion, o.LargeStringBytes, n.partitions.of)
-	opts.Disks, opts.AcceptDataLoss, opts.HintPacer = o.Disks, o.AcceptDataLoss, n.bandwidth
-	opts.KeepsSiblings, opts.LinearOnly, opts.NoCache = o.KeepsSiblings, o.LinearOnly, o.NoCache
-	opts.Frequency = func(key object.KeyRef) (int, bool) {
-		return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
-	}
-	if o.Lifetime != nil {
-		opts.Lifetime = func(name []byte) int64 { return o.Lifetime(name).Milliseconds() }
-		opts.Limits.CacheGrace = timing.Time(o.CacheGrace)
-	}
-	if n.Tiered() {
-		opts.IsCold = func(key []byte) bool { return n.warmer.IsCold(key, &n.done) }
-	}
-	opts.PackedHead, opts.StringHead = o.Engine.PackedHead, o.Engine.StringHead
-	opts.Defers = n.counter.DefersKeyLocked
-	keepsSiblings := o.KeepsSiblings
-	n.warmer.Defers = func(name []byte) bool { return n.counter.Defers() && (keepsSiblings == nil || !keepsSiblings(name)) }
+	opts := n.coreOptions(o)
+	keepsSiblings := o.Rules.KeepsSiblings
+	n.warmer.Defers = func(name []byte) bool { return n.counter.Defers() && !keepsSiblings(name) }
 	o.Engine.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
-	n.coordinator = newCoordinator(ctx, n, &opts)
+	n.coordinator = newCoordinator(ctx, n, opts)
 	if opts.NoHints {
 		n.hints.counted.Store(int64(len(n.partitions)))
 	}
@@ -300,11 +272,38 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 		p := &n.partitions[i]
 		p.alone, p.wake, p.inventory = n.view.Alone(), sync.NewCond(&p.mu), n.counter.Inventory(i)
 		p.present = n.clock.Physical()
-		p.core = dynamo.NewClosedPartition(p, ring.Partition(i), o.Ring, &opts)
+		p.core = dynamo.NewClosedPartition(p, ring.Partition(i), o.Ring, opts)
 	}
 	n.opener = opener{healer: &n.healer, log: n.log}
 	n.opener.openAll(n.partitions)
 	n.healer.loseAgain(n.scrubber.Found)
+}
+
+// coreOptions returns the options that the cores of all partitions share.
+func (n *Node) coreOptions(o *Options) *local.Options {
+	hints := untilDamage(o.Engine.Skim)
+	opts := &local.Options{
+		ID: n.id, Inc: n.view.Inc, Secret: n.secret, KeyRules: o.Rules, NoHints: holdsNone(hints, object.SpaceHint),
+		Limits: local.Limits{HintWindow: timing.Time(o.HintWindow), CacheGrace: timing.Time(o.CacheGrace)},
+
+		Peek: n.store.Get, Skim: hints, Snapshot: n.long.snapshot, PackedHead: o.Engine.PackedHead, StringHead: o.Engine.StringHead,
+		Defers: n.counter.DefersKeyLocked, Elements: n.elements,
+		LargeStrings: newStringCache(o.Engine.LongRowVersion, o.LargeStringBytes, n.partitions.of),
+		HasRoom:      o.HasRoom, Disks: o.Disks, AcceptDataLoss: o.AcceptDataLoss, Outbox: o.Outbox,
+
+		Receipts: n.receipts.log, Checkpoints: o.Checkpoints, Batch: o.Batch, Errors: o.Errors, SyncTransactions: o.SyncTransactions,
+		HintPacer: n.bandwidth, WeakWrite: n.sweeper.Levels.WeakWrite, AuditChanged: n.repairer.Auditor().Changed,
+
+		Progress: n.busy.Progress, Working: func(p ring.Partition, w timing.Work) { n.partitions[p].workedLocked(w) },
+		TimeConfirmed: n.clock.Confirmed, WallMillis: func() int64 { return n.clock.Times().Wall },
+		Frequency: func(key object.KeyRef) (int, bool) {
+			return n.evictor.Frequency(object.AppendRowKey(nil, n.secret, 0, key, nil))
+		},
+	}
+	if n.Tiered() {
+		opts.IsCold = func(key []byte) bool { return n.warmer.IsCold(key, &n.done) }
+	}
+	return opts
 }
 
 // Time returns the present time, in the clock of the Deadlines of calls.

@@ -77,13 +77,13 @@ func rulesOf(rules []conf.KeyspaceRule) *keyRules {
 }
 
 func TestLifetimes(t *testing.T) {
-	if !rulesOf([]conf.KeyspaceRule{{Prefix: "a", Read: "ONE"}}).noCache() {
+	if rulesOf([]conf.KeyspaceRule{{Prefix: "a", Read: "ONE"}}).hasCache() {
 		t.Error("there is a cache without a rule for one")
 	}
 	of := rulesOf([]conf.KeyspaceRule{{Prefix: "page:", Cache: "1h"}, {Prefix: "page:keep:", Read: "ONE"}, {Prefix: "page:short:", Cache: "5s"}}).lifetime
 	for name, want := range map[string]time.Duration{"page:1": time.Hour, "page:keep:1": 0, "page:short:1": 5 * time.Second, "pag": 0, "": 0} {
-		if got := of([]byte(name)); got != want {
-			t.Errorf("%q lives for %v, want %v", name, got, want)
+		if got := of([]byte(name)); got != want.Milliseconds() {
+			t.Errorf("%q lives for %d ms, want %v", name, got, want)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/conf"
@@ -34,14 +35,20 @@ func (k *keyRules) set(rules []conf.KeyspaceRule, defaultWrite string) {
 	})
 }
 
-func (k *keyRules) lifetime(name []byte) time.Duration { return k.now.Load().lifetime.Find(name) }
-func (k *keyRules) noCache() bool                      { return len(k.now.Load().lifetime) == 0 }
-func (k *keyRules) keepsSiblings(name []byte) bool     { return k.now.Load().siblings.Find(name) }
-func (k *keyRules) linearOnly(name []byte) bool        { return k.now.Load().linearOnly.Find(name) }
+func (k *keyRules) lifetime(name []byte) int64 {
+	return k.now.Load().lifetime.Find(name).Milliseconds()
+}
+func (k *keyRules) hasCache() bool                 { return len(k.now.Load().lifetime) > 0 }
+func (k *keyRules) keepsSiblings(name []byte) bool { return k.now.Load().siblings.Find(name) }
+func (k *keyRules) linearOnly(name []byte) bool    { return k.now.Load().linearOnly.Find(name) }
 
 func (k *keyRules) writeLevel(name []byte) quorum.Choice {
 	t := k.now.Load()
 	return cmp.Or(t.write.Find(name), t.defaultWrite)
+}
+
+func (k *keyRules) forCore() local.KeyRules {
+	return local.KeyRules{Lifetime: k.lifetime, HasCache: k.hasCache, KeepsSiblings: k.keepsSiblings, LinearOnly: k.linearOnly, WriteLevel: k.writeLevel}
 }
 
 // choiceOf parses a level that the settings have checked. It returns no level for an empty text.

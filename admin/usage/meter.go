@@ -86,7 +86,7 @@ func (u *Meter) take(at time.Time, core *cluster.Node, wait time.Duration) {
 	u.keys = natural(keys)
 }
 
-// Usage is what cluster.Options.Usage wants.
+// Usage is what cluster.Member.Usage wants.
 func (u *Meter) Usage() cluster.Usage {
 	m := u.store.Metrics()
 	limit, group := machine.Share()

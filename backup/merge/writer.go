@@ -39,10 +39,10 @@ type page struct {
 func newWriter(s *engine.Store, partitionSlots int) *writer {
 	_, _, secret := s.Identity()
 	w := &writer{secret: secret, host: host{Store: s, partitionSlots: partitionSlots, flushes: map[database]object.Stamp{}}}
-	w.options = rows.Options{
+	w.options = rows.Offline(rows.Options{
 		Secret: secret, PackBytes: packBytes, RankBlock: rows.DefaultRankBlock, MinGap: pageRows,
 		StringBytes: rows.DefaultStringBytes,
-	}
+	})
 	w.store = rows.NewStore(&w.host, &w.options)
 	return w
 }

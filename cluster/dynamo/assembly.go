@@ -81,7 +81,7 @@ func (a *Assembly) Evaluate(in object.Input) (more bool, err error) {
 	if err := eval.CheckKeyLevels(o, r, &reads, changed); err != nil {
 		return false, err
 	}
-	if changed && o.Lifetime != nil {
+	if changed {
 		r.Exec.Limit(reads.Keys, o.Lifetime, in.Stamp)
 	}
 	return false, r.AdmitWrite(&reads, true)

@@ -56,12 +56,7 @@ func (p *Partition) Open() error {
 		p.voter, en.Votes, p.hints = txn.NewVoter(en, &p.dispatch.forwarder), false, hint.NewStore(en)
 		return err
 	}
-	if en.Opts.Founds && en.Place.Self >= 0 {
-		p.rounds.SetInSync(!en.Alone)
-		p.permission.losePermissions(en.Place.IDs[:en.Place.Self])
-	} else {
-		p.permission.losePermissions(en.Place.IDs)
-	}
+	p.permission.losePermissions(en.Place.IDs)
 	p.transfers.Plan()
 	en.Record.Open()
 	return nil

@@ -21,7 +21,7 @@ import (
 // A FastPath has only scratch memory, and serves any number of partitions in turn.
 type FastPath struct {
 	Driver FastDriver
-	// CopiedBytes is the wire.Size up to which Driver.Send and Options.KeepReceipt keep no part of a message, so that its memory can be
+	// CopiedBytes is the wire.Size up to which Driver.Send and ReceiptLog.Keep keep no part of a message, so that its memory can be
 	// reused. With 0, every message belongs to the driver for good.
 	CopiedBytes int
 
@@ -209,7 +209,7 @@ func (f *FastPath) finish(r *request.Call, err error) {
 // isFit reports whether a replica is alive, healthy, not cut off and not full. Only then do the steps use the replicas in the order of the list.
 func isFit(en *local.Env, id object.NodeID) bool {
 	p := en.PeerState(id)
-	return p.Alive && !p.Avoided(quorum.Quorum) && (en.Opts.Disks == nil || !en.Opts.Disks.Full(id))
+	return p.Alive && !p.Avoided(quorum.Quorum) && !en.Opts.Disks.Full(id)
 }
 
 func allFit(en *local.Env) bool {

@@ -176,7 +176,7 @@ func (pm *permission) LossCount() uint64 {
 
 // storeRefused records that this node's store has refused a client's operation.
 func (pm *permission) storeRefused(err error) {
-	if pm.Single || pm.Opts.Disks != nil && pm.Opts.Disks.Full(pm.Opts.ID) { // the other nodes hear of a full disk, and of its end
+	if pm.Single || pm.Opts.Disks.Full(pm.Opts.ID) { // the other nodes hear of a full disk, and of its end
 		return
 	}
 	pm.contested()

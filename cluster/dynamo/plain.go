@@ -55,7 +55,7 @@ func (pl plain) beginWrite(now timing.Time, op *inflight.Op) error {
 	if op.From == local.FromHints && !pl.Host.HintRoom() {
 		return pl.hintsFull(op)
 	}
-	if l := r.WriteLevel; pl.Opts.WeakWrite != nil && !r.Aside && (l.Sloppy || !l.Level.ReadsMajority(pl.Place.Least(), pl.Place.Ring)) {
+	if l := r.WriteLevel; !r.Aside && (l.Sloppy || !l.Level.ReadsMajority(pl.Place.Least(), pl.Place.Ring)) {
 		pl.Opts.WeakWrite()
 	}
 	if op.Blind && pl.Place.NeedsPermission(r) && !pl.mayOffer(op) {

@@ -223,7 +223,7 @@ func (p *Partition) Unreachable(now timing.Time, node object.NodeID) {
 	p.doWork(now)
 }
 
-// Overdue says that Options.Overdue has turned true for a node.
+// Overdue says that local.Peer.Overdue has turned true for a node.
 func (p *Partition) Overdue(now timing.Time, node object.NodeID) {
 	p.beginStep()
 	p.dispatch.ops.ForEach(local.Work{Kind: local.WorkOverdue, Node: node}, nil)

@@ -14,10 +14,10 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/rows/elementcache"
 	"github.com/rondokv/rondo/cluster/sickness"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 	"github.com/rondokv/rondo/test/memstore"
 )
 
@@ -172,21 +172,34 @@ func (a *actor) start() error {
 		Raise:     func(to object.HLC) error { a.ceiling = to; return nil },
 	})
 	a.receipts = receipt.NewLog(a.clock.Read(), time.Minute)
-	p, err := NewPartition(a, 0, a.s.epochs[a], &local.Options{
-		KeepsSiblings: func(name []byte) bool { return string(name) == "kept" },
-		Lifetime:      storyLifetime, Elements: elementcache.New(1 << 20),
-		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits, Founds: a.lives == 1,
-		KeepReceipt: a.receipts.Keep, Receipts: a.receipts, Disks: storyDisks{a}, HintPacer: &a.pacer,
-	})
+	p, err := NewPartition(a, 0, a.s.epochs[a], coretest.Complete(a, local.Options{
+		ID: a.id, Inc: object.Incarnation(a.lives), Secret: object.Secret{K0: 1, K1: 2}, Limits: a.s.limits,
+		KeyRules: local.KeyRules{KeepsSiblings: func(name []byte) bool { return string(name) == "kept" }, Lifetime: storyLifetime},
+		Receipts: a.receipts, Disks: storyDisks{a}, HintPacer: &a.pacer,
+	}))
 	a.p, a.waiting, a.durable, a.waiters = p, nil, 0, nil
 	if err != nil {
 		return err
+	}
+	if a.lives == 1 {
+		skipFirstExchanges(p)
 	}
 	if len(a.lost) > 0 {
 		p.Lose(a.s.now, a.lost)
 		p.Ready()
 	}
 	return a.saveAudit()
+}
+
+// skipFirstExchanges puts a new partition into the state that it has after the first write and the first round of its cluster: each owner
+// has the permission of the later owners, and the replicas are in sync. So a test begins with its own subject.
+func skipFirstExchanges(p *Partition) {
+	place := &p.en.Place
+	if place.Self < 0 {
+		return
+	}
+	p.rounds.SetInSync(!p.en.Alone)
+	p.permission.missing = slices.DeleteFunc(p.permission.missing, func(m missing) bool { return slices.Contains(place.IDs[place.Self:], m.node) })
 }
 
 // saveAudit stores that a new partition is audited, as the driver does soon after the start. Otherwise no round would purge after a restart.

@@ -38,7 +38,7 @@ func (op *storyOp) evalPages(f []string, in *object.Input, k *object.KeyState, k
 	} else {
 		text, _ := k.Text()
 		at, patch = 0, overwritten(text.Bytes, at, patch)
-		if in.MayPage != nil && !in.MayPage() {
+		if in.NoPages {
 			m.Write(key, patch)
 			return "plain"
 		}

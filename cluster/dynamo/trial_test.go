@@ -11,9 +11,10 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/rows/elementcache"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
+	"github.com/rondokv/rondo/test/memstore"
 )
 
 // trial is a cluster whose every message and sync is in the test's hands. The replicas of the partition are nodes 1 to
@@ -75,10 +76,11 @@ func newTrial(t testing.TB, nodes, replicas int, limits local.Limits) *trial {
 	}
 	for i := range nodes {
 		n := &party{c: c, id: object.NodeID(i + 1), inc: object.Incarnation(i + 100), rows: map[string][]byte{}, dead: map[object.NodeID]bool{}}
-		n.p, err = NewPartition(n, 0, r, &local.Options{ID: n.id, Inc: n.inc, Secret: object.Secret{K0: 1, K1: 2}, Elements: elementcache.New(1 << 20), Limits: limits, Founds: true})
+		n.p, err = NewPartition(n, 0, r, coretest.Complete(n, local.Options{ID: n.id, Inc: n.inc, Secret: object.Secret{K0: 1, K1: 2}, Limits: limits}))
 		if err != nil {
 			t.Fatal(err)
 		}
+		skipFirstExchanges(n.p)
 		c.nodes = append(c.nodes, n)
 	}
 	return c
@@ -162,7 +164,7 @@ func (n *party) drain() {
 		n.p.Refused(errReviewFull)
 		r = n.p.Ready()
 	}
-	for _, w := range r.Writes {
+	for _, w := range memstore.Unbundled(r.Writes) {
 		if w.Row == nil {
 			delete(n.rows, string(w.Key))
 		} else {

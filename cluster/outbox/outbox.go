@@ -11,8 +11,7 @@ import (
 // ErrFull refuses a write whose events do not fit. Nothing was stored.
 var ErrFull = errors.New("outbox: the change feed is too far behind")
 
-// Outbox is the state in memory of a node's stored records. Any goroutine may call its methods, also with a partition's mutex held. A nil
-// Outbox makes no records.
+// Outbox is the state in memory of a node's stored records. Any goroutine may call its methods, also with a partition's mutex held.
 type Outbox struct {
 	Feed, Archive Section
 	// EndArchive makes it durable that the archive loses the records that it holds. It may be nil, and is set before the node runs.
@@ -41,9 +40,6 @@ func (o *Outbox) SetArchives(on bool) { o.archives.Store(on) }
 
 // Archives reports whether a write that is about to be stored gets a record for the archive.
 func (o *Outbox) Archives() bool {
-	if o == nil {
-		return false
-	}
 	if !o.archives.Load() && !o.skipped.Load() {
 		o.skipped.Store(true)
 	}
@@ -54,11 +50,11 @@ func (o *Outbox) Archives() bool {
 func (o *Outbox) SetArchiveWanted(on bool) { o.wanted.Store(on) }
 
 // NeedsParts reports whether a transaction over several slots must set wire.Record.Parts.
-func (o *Outbox) NeedsParts() bool { return o != nil && (o.wanted.Load() || o.archives.Load()) }
+func (o *Outbox) NeedsParts() bool { return o.wanted.Load() || o.archives.Load() }
 
 // BeforeLoss is called before the store drops a damaged span of records. After an error, the span must stay.
 func (o *Outbox) BeforeLoss(damaged object.Span) error {
-	if _, some := damaged.Clip(spanOf(Archive)); !some || o == nil || o.EndArchive == nil {
+	if _, some := damaged.Clip(spanOf(Archive)); !some || o.EndArchive == nil {
 		return nil
 	}
 	return o.EndArchive()
@@ -75,9 +71,6 @@ func (o *Outbox) SetMaxBytes(n int64) { o.maxBytes.Store(n) }
 
 // Filter returns nil while the feed is off.
 func (o *Outbox) Filter() *Filter {
-	if o == nil {
-		return nil
-	}
 	return o.filter.Load()
 }
 
@@ -103,7 +96,7 @@ func (o *Outbox) Admit(r *wire.Record) error {
 	return nil
 }
 
-func (o *Outbox) feeds(r *wire.Record) bool { return r != nil && o != nil && len(r.Events) > 0 }
+func (o *Outbox) feeds(r *wire.Record) bool { return r != nil && len(r.Events) > 0 }
 
 // Replicating is called before a plain write's record is stored at its owner. The feed then waits for Replicated or Abandoned. r may be nil.
 func (o *Outbox) Replicating(r *wire.Record) {
@@ -128,7 +121,7 @@ func (o *Outbox) Abandoned(r *wire.Record) {
 
 // Stored notes the records of a batch. Call it once the batch is visible, and before its partition is unlocked.
 func (o *Outbox) Stored(ws []object.Write) {
-	for i := 0; o != nil && i < len(ws); i++ {
+	for i := range ws {
 		if w := &ws[i]; len(w.Key) == keyLen && w.Key[0] == object.SpaceOutbox {
 			o.section(Reader(w.Key[1])).stored(w.Key, len(w.Row))
 		}
@@ -148,7 +141,7 @@ func (o *Outbox) section(r Reader) *Section {
 
 // Empty reports whether the node is known to hold no record, so that it may leave the cluster.
 func (o *Outbox) Empty() bool {
-	return o == nil || o.Feed.empty() && (!o.archives.Load() || o.retired.Load() && o.Archive.empty())
+	return o.Feed.empty() && (!o.archives.Load() || o.retired.Load() && o.Archive.empty())
 }
 
 var errQuestion = errors.New("outbox: a question or an answer is malformed")

@@ -137,6 +137,10 @@ func TestMessagesGoWhereSomebodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := new(street)
 		a, b, c := s.open(t, 1, 1, 2, 3), s.open(t, 2, 1, 1, 3), s.open(t, 3, 1, 1, 2)
+		for _, h := range []*house{a, b, c} { // until the nodes have exchanged their lists, each gets every message of a shard channel
+			h.Tick()
+		}
+		synctest.Wait()
 		b.Tell([]Interest{{Topic: Channel, Name: "x", Clients: 2, Whole: 1}}).Wait()
 		if n := a.publish("x", "1"); n != 2 {
 			t.Errorf("%d clients right after the subscription, want 2", n)

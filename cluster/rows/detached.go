@@ -130,8 +130,8 @@ type LargeString struct {
 
 // LargeStrings caches key rows and string rows that are too large to be copied for each operation. It is called within the steps of the slot's partition.
 type LargeStrings interface {
-	// Get returns the row under an engine key, if the cache has its stored version. peek is always false.
-	Get(slot object.Slot, key []byte, peek bool) (LargeString, bool)
+	// Get returns the row under an engine key, if the cache has its stored version.
+	Get(slot object.Slot, key []byte) (LargeString, bool)
 	// Put offers the row that was just read under an engine key. It keeps s, but not key.
 	Put(slot object.Slot, key []byte, s LargeString)
 }
@@ -141,16 +141,14 @@ const largeString = 1 << 20
 
 // readRow decodes the stored key row or string row whose engine key is s.key. It returns what is left of room, and whether there is a row.
 func (key Key) readRow(to *object.KeyRow, s *Scratch, room []byte, first bool) (left []byte, exists bool, err error) {
-	if loaded := s.head && key.opts.PackedHead != nil && key.readHead(to, s); loaded {
+	if loaded := s.head && key.readHead(to, s); loaded {
 		return room, true, nil
 	}
 	arena, cache := key.state.Arena, key.opts.LargeStrings
-	if cache != nil {
-		if large, ok := cache.Get(key.slot, s.key, false); ok {
-			err = to.DecodeRowIn(arena, large.Row)
-			to.Value.Bytes = large.Value
-			return room, true, err
-		}
+	if large, ok := cache.Get(key.slot, s.key); ok {
+		err = to.DecodeRowIn(arena, large.Row)
+		to.Value.Bytes = large.Value
+		return room, true, err
 	}
 	row, err := key.host.Get(room, s.key)
 	if err == nil && row != nil {
@@ -161,7 +159,7 @@ func (key Key) readRow(to *object.KeyRow, s *Scratch, room []byte, first bool) (
 		return room, false, err
 	case cap(row) == cap(room):
 		room = row[len(row):]
-	case cache != nil && len(to.Value.Bytes) >= largeString: // the buffer is the cache's from now on
+	case len(to.Value.Bytes) >= largeString: // the buffer is the cache's from now on
 		bare := *to
 		bare.Value.Bytes = nil
 		cache.Put(key.slot, s.key, LargeString{Row: bare.AppendRow(nil), Value: slices.Clip(to.Value.Bytes)})

@@ -90,7 +90,7 @@ var errLostString = errors.New("rows: a write keeps a string that cannot be read
 
 // readStringHead reads the head under s.key, if a head may do. It returns what is left of room.
 func (key Key) readStringHead(s *Scratch, room []byte) (left []byte, found, hasStringRow bool) {
-	if !s.stringHeads || key.opts.StringHead == nil {
+	if !s.stringHeads {
 		return room, false, false
 	}
 	head := key.opts.StringHead(room, s.key)

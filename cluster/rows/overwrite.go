@@ -17,7 +17,7 @@ var errNoOverwrite = errors.New("rows: a write needs a key row that it has not r
 
 // leavesUnread decides whether the key row under s.key stays unread.
 func (key Key) leavesUnread(s *Scratch) bool {
-	return s.Overwritten != 0 && key.opts.Defers != nil && key.opts.Defers(key.slot, s.key, s.Overwritten) && !key.keepsSiblings()
+	return s.Overwritten != 0 && key.opts.Defers(key.slot, s.key, s.Overwritten) && !key.keepsSiblings()
 }
 
 // putDeferred is Put for a key that was not read.

@@ -53,15 +53,12 @@ type Host interface {
 type Options struct {
 	Secret object.Secret
 	// Elements caches element rows; nil caches nothing.
-	Elements *elementcache.Cache
-	// LargeStrings may be nil.
+	Elements     *elementcache.Cache
 	LargeStrings LargeStrings
-	// PackedHead and StringHead may be nil.
-	PackedHead PackedHead
-	StringHead StringHead
-	// Defers may be nil.
-	Defers Defers
-	// KeepsSiblings sets object.KeyState.KeepsSiblings of each key that is loaded; nil: no key keeps siblings.
+	PackedHead   PackedHead
+	StringHead   StringHead
+	Defers       Defers
+	// KeepsSiblings sets object.KeyState.KeepsSiblings of each key that is loaded.
 	KeepsSiblings func(name []byte) bool
 	// PackBytes is how many bytes the elements of a key may take inside its key row.
 	PackBytes int
@@ -75,6 +72,22 @@ type Options struct {
 	// MinGap is about how many deleted elements must follow each other for scans to jump over them.
 	MinGap int
 }
+
+// Offline completes the options of a Store outside a node, such as the merge of a backup. That Store reads every row whole, caches no
+// string, and has no keyspace rules.
+func Offline(o Options) Options {
+	o.LargeStrings = noLargeStrings{}
+	o.PackedHead = func([]byte) (object.KeyRow, int) { return object.KeyRow{}, 0 }
+	o.StringHead = func(_, _ []byte) []byte { return nil }
+	o.Defers = func(object.Slot, []byte, object.HLC) bool { return false }
+	o.KeepsSiblings = func([]byte) bool { return false }
+	return o
+}
+
+type noLargeStrings struct{}
+
+func (noLargeStrings) Get(object.Slot, []byte) (LargeString, bool) { return LargeString{}, false }
+func (noLargeStrings) Put(object.Slot, []byte, LargeString)        {}
 
 // Store gives access to the rows of one partition. It is not safe for concurrent use.
 type Store struct{ shared }
@@ -137,7 +150,7 @@ func (st *Store) Key(state *object.KeyState, slot object.Slot, ref object.KeyRef
 }
 
 func (key Key) keepsSiblings() bool {
-	return key.opts.KeepsSiblings != nil && key.opts.KeepsSiblings(key.ref.Name)
+	return key.opts.KeepsSiblings(key.ref.Name)
 }
 
 // appendRowKey appends the engine key of the key row.

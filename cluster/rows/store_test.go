@@ -24,7 +24,7 @@ type testHost struct {
 func newTestHost(t *testing.T, standalone bool, opts Options) *testHost {
 	h := &testHost{t: t, standalone: standalone, clock: object.HLCOf(1000)}
 	opts.PackBytes, opts.RankBlock, opts.TellRecent = 1, DefaultRankBlock, LongElements
-	h.store = NewStore(h, &opts)
+	h.store = NewStore(h, new(Offline(opts)))
 	return h
 }
 

@@ -40,8 +40,8 @@ type Input struct {
 	IDTime int64
 	// Frequency returns the LFU counter of a key at this node; false if uses are not counted. nil: they never are.
 	Frequency func(key KeyRef) (counter int, counted bool)
-	// MayPage reports whether every node can read a string that is stored as pages; nil: all can.
-	MayPage func() bool
+	// NoPages says that the operation must not convert a string to pages.
+	NoPages bool
 	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. The node applies it after the evaluation,
 	// so only a batch needs it, between its members. It may be nil.
 	Lifetime func(name []byte) int64
@@ -75,9 +75,6 @@ func (in *Input) WriteOrder() WriteOrder {
 	}
 	return WriteOrder{At: in.Stamp.HLC, Contested: in.Contested, Spanning: in.FollowsSpan}
 }
-
-// Pages reports whether the operation may store a string as pages.
-func (in *Input) Pages() bool { return in.MayPage == nil || in.MayPage() }
 
 // Now returns the operation's time in ms since the Unix epoch.
 func (in *Input) Now() int64 { return in.Stamp.HLC.UnixMilli() }

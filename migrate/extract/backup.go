@@ -101,7 +101,7 @@ func (b *Backup) start(partitionSlots int) (err error) {
 		ID: id, Inc: inc, Secret: secret, Ceiling: b.store.Ceiling(), RaiseCeiling: b.store.RaiseCeiling,
 		KeepClock: func([]byte) error { return nil }, // the store is never opened again
 		Logger:    log, Conflicts: conflict.NewMonitor(nil, log), Outbox: outbox.New(id, b.store.Ceiling()), Questions: func(*ask.Exchange) {},
-		Disks: local.NoReserve{}, HasRoom: func(int) bool { return true },
+		Rules: local.DefaultKeyRules(), Disks: local.NoReserve{}, HasRoom: func(int) bool { return true },
 		SlotsPerPartition: partitionSlots, Timeout: 10 * time.Minute,
 	})
 	return err

@@ -25,7 +25,8 @@ type partition struct {
 // newPartition returns a partition whose clock begins at ms.
 func newPartition(t *testing.T, ms int64) *partition {
 	p := &partition{t: t, parser: newStore(t), clock: object.HLCOf(ms)}
-	p.store = rows.NewStore(p, &rows.Options{Secret: testSecret, PackBytes: 1, RankBlock: rows.DefaultRankBlock, MinGap: rows.DefaultMinGap})
+	options := rows.Offline(rows.Options{Secret: testSecret, PackBytes: 1, RankBlock: rows.DefaultRankBlock, MinGap: rows.DefaultMinGap})
+	p.store = rows.NewStore(p, &options)
 	return p
 }
 

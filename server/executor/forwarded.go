@@ -27,7 +27,7 @@ type Receiver struct {
 	OnPanic func(cause any, stack []byte)
 }
 
-// Parse implements cluster.Options.Parse. The operation keeps the body, which must not change afterwards.
+// Parse implements cluster.Member.Parse. The operation keeps the body, which must not change afterwards.
 func (r *Receiver) Parse(slot object.Slot, body []byte) (request.ForwardedOp, error) {
 	if slot == cluster.AnySlot {
 		return r.parseSpanning(body)

@@ -139,7 +139,9 @@ func TestLimits(t *testing.T) {
 }
 
 func standaloneHub() *Hub {
-	return NewHub(pubsub.New(pubsub.Options{Members: func() []object.NodeID { return nil }}))
+	return NewHub(pubsub.New(pubsub.Options{
+		Members: func() []object.NodeID { return nil }, Holds: func(object.Slot) bool { return true }, Epoch: func() uint64 { return 1 },
+	}))
 }
 
 func (c *client) subscribe(h *Hub, t pubsub.Topic, names string, clusterWide bool) {

@@ -25,6 +25,7 @@ import (
 func Complete(o cluster.Options) cluster.Options {
 	completeStore(&o)
 	completeClock(&o)
+	o.Rules = coretest.CompleteRules(o.Rules)
 	if o.Member != nil {
 		o.Member = completeMember(*o.Member)
 	}

@@ -155,7 +155,8 @@ func StartCluster(t testing.TB, opt ClusterOptions, change ...func(*server.Optio
 		o := cluster.Options{
 			Store: brokenStore{opt.store(i, &w.Meter), &w.WriteErrors[i]}, ID: object.NodeID(i + 1), Inc: object.Incarnation(100 + i), Secret: object.Secret{K0: 1, K1: 2},
 			SlotsPerPartition: cmp.Or(opt.Slots, 512), RaiseCeiling: func(object.HLC) error { return nil },
-			KeepsSiblings: isCart, LinearOnly: isLinearOnly, Conflicts: w.Conflicts[i], HasRoom: w.hasRoom, Timeout: cmp.Or(opt.Timeout, operationTimeout()),
+			Rules:     local.KeyRules{KeepsSiblings: isCart, LinearOnly: isLinearOnly},
+			Conflicts: w.Conflicts[i], HasRoom: w.hasRoom, Timeout: cmp.Or(opt.Timeout, operationTimeout()),
 			Member: &cluster.Member{
 				Ring: w.Ring, Links: faultyLinks{network.Links(i), w, object.NodeID(i + 1)}, Peers: coretest.Peers(w.peer),
 				Parse: server.ForwardedParser(server.ForwardedOptions{Layout: layout, StoreError: storeError, Scripts: engines[i], Events: &events[i],

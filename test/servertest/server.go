@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
@@ -78,7 +79,7 @@ func NewServerOver(t testing.TB, over func(*FailingStore) cluster.Store, change 
 	store := &FailingStore{Locked: memstore.WithLock(memstore.New())}
 	node, err := cluster.NewNode(clustertest.Complete(cluster.Options{
 		Store: over(store), ID: 1, Inc: 2, Secret: object.Secret{K0: 1, K1: 2}, SlotsPerPartition: NarrowSlots(), Timeout: operationTimeout(),
-		RaiseCeiling: func(object.HLC) error { return nil }, KeepsSiblings: isCart, LinearOnly: isLinearOnly, Lifetime: lifetimeOfCached,
+		Rules: local.KeyRules{KeepsSiblings: isCart, LinearOnly: isLinearOnly, Lifetime: lifetimeOfCached},
 	}))
 	if err != nil {
 		t.Fatal(err)
@@ -210,9 +211,9 @@ func (r *Server) SetMaxMemory(l evict.Limit) { r.Configure(func(s *server.Settin
 
 func isLinearOnly(name []byte) bool { return bytes.HasPrefix(name, []byte("linear:")) }
 
-func lifetimeOfCached(name []byte) time.Duration {
+func lifetimeOfCached(name []byte) int64 {
 	if bytes.HasPrefix(name, []byte("cached:")) {
-		return time.Hour
+		return time.Hour.Milliseconds()
 	}
 	return 0
 }

@@ -56,7 +56,6 @@
 // every pair of features meets in some seed. Only the profile limits them: a stable or calm run has none of the faults that its checks rule out.
 // Some features turn others on, as power does with lazy and spans. Result.Plan lists the features of a run, and Config can force some.
 //
-//	batches    transactions in one slot run in batches
 //	spans      the keys of each group lie in several slots
 //	mixed      transactions over several slots use the clients' ordinary keys
 //	homes      transactions on hot keys run in batches at their homes

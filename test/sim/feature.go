@@ -9,8 +9,7 @@ import (
 type feature uint8
 
 const (
-	featureBatches feature = iota
-	featureSpans
+	featureSpans feature = iota
 	featureMixed
 	featureHomes
 	featureFlush
@@ -57,7 +56,6 @@ var features = [featureCount]struct {
 	fault   FaultSet
 	implies featureSet
 }{
-	featureBatches:  {name: "batches", share: 0.7, mildest: ProfileCalm},
 	featureSpans:    {name: "spans", share: 0.35, mildest: ProfileCalm},
 	featureMixed:    {name: "mixed", share: 0.25, mildest: ProfileCalm},
 	featureHomes:    {name: "homes", share: 0.5, mildest: ProfileCalm},

@@ -11,7 +11,7 @@ import (
 func effectOf(f feature, t *Totals) uint64 {
 	c := &t.Core
 	return [featureCount]uint64{
-		featureBatches: c.Batched, featureSpans: t.Spans[succeeded], featureMixed: t.effects[mixedSpans],
+		featureSpans: t.Spans[succeeded], featureMixed: t.effects[mixedSpans],
 		featureHomes: t.homes[homeAnswered], featureFlush: t.Verbs[verbFlush].Applied, featureScripts: t.Verbs[verbNone].Outcomes[succeeded],
 		featureTallies: t.Checks[checkFields], featureWorkers: t.Checks[checkRanks], featureStream: t.Checks[checkEntries],
 		featureDocument: t.Checks[checkDocument], featureFilter: t.Checks[checkFilter], featureBackups: t.Checks[checkBackup],

@@ -16,6 +16,7 @@ import (
 	product "github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/command/corecmd"
 	"github.com/rondokv/rondo/server/feed"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
 // feedPlan has the settings of the change feed.
@@ -88,6 +89,7 @@ func (w *world) startSetter() {
 func (n *node) openOutbox() {
 	p := n.w.plan
 	if !p.has(featureFeed) {
+		n.outbox = coretest.NewOutbox(n.id, n.ceiling)
 		return
 	}
 	filter := &outbox.Filter{DB: p.feed.settings.DB, Classes: outbox.ClassGeneric}
@@ -388,7 +390,7 @@ func (w *world) undelivered() string {
 
 // checkDrained is a part of I84: a node that counts its outbox as empty stores no record.
 func (n *node) checkDrained() {
-	if n.outbox == nil {
+	if !n.w.plan.has(featureFeed) {
 		return
 	}
 	n.w.totals.Checks[checkDrained]++

@@ -10,6 +10,7 @@ import (
 	"github.com/rondokv/rondo/cluster/rows/elementcache"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
 // elementBytes is so little that nodes also forget what they have read of collections.
@@ -87,10 +88,10 @@ func (n *node) makeParts(d *ring.Document) {
 	n.durable = make([]uint64, r.Partitions())
 	n.works = make([]ring.Epoch, r.Partitions())
 	n.transfers = make([]transferState, r.Partitions())
-	opts := local.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Founds: n.life == 1 && d.Epoch == 1, Elements: elementcache.New(elementBytes)}
+	opts := local.Options{ID: n.id, Inc: n.inc, Secret: w.secret, Limits: w.plan.limits, Elements: elementcache.New(elementBytes)}
 	opts.Checkpoints, opts.KeepsSiblings = &n.guard, keepsSiblings
 	opts.TimeConfirmed, opts.Outbox = n.clock.Confirmed, n.outbox
-	n.useRegister(&opts)
+	opts.WallMillis = func() int64 { return n.clock.Times().Wall }
 	if w.tier == nil && n.index%2 == 0 { // a head would save a read that may fail
 		opts.PackedHead, opts.StringHead = n.packedHead, n.stringHead
 	}
@@ -104,8 +105,10 @@ func (n *node) makeParts(d *ring.Document) {
 	if w.plan.cacheKeys > 0 {
 		opts.Lifetime = cacheLifetime
 	}
+	n.useRegister(&opts)
+	n.spans.opts = coretest.Complete(n, opts)
 	for p := range r.Partitions() {
-		part, err := dynamo.NewPartition(n, ring.Partition(p), r, &opts)
+		part, err := dynamo.NewPartition(n, ring.Partition(p), r, n.spans.opts)
 		if err != nil {
 			panic(fmt.Sprintf("start node %d: %v", n.index, err))
 		}

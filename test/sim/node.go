@@ -53,7 +53,7 @@ type node struct {
 	clock       *hlc.Clock
 	poller      *poller
 	receipts    *receipt.Log
-	outbox      *outbox.Outbox // nil in a run without readers
+	outbox      *outbox.Outbox
 	parts       []*dynamo.Partition
 	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle

@@ -244,7 +244,7 @@ func (w *world) buryWithLateRemoval(key int, replicas []*node, r rng) {
 	}
 }
 
-// cacheLifetime is local.Options.Lifetime in runs that have cache keys. No run lasts until such a key expires.
+// cacheLifetime is local.KeyRules.Lifetime in runs that have cache keys. No run lasts until such a key expires.
 func cacheLifetime(name []byte) int64 {
 	if bytes.HasPrefix(name, []byte("cache")) {
 		return 24 * 3600_000

@@ -89,12 +89,10 @@ func (p *plan) groupOf(key int) *group {
 
 // useRegister adds to the options of a node's partitions what transactions need.
 func (n *node) useRegister(opts *local.Options) {
-	n.spans.opts, opts.SyncTransactions = opts, func() bool { return true }
+	opts.SyncTransactions = func() bool { return true }
 	n.spans.directory = home.Directory{}
-	opts.KeepReceipt, opts.Receipts = n.receipts.Keep, n.receipts
-	if n.w.plan.has(featureBatches) {
-		opts.Batch = n.batchOf
-	}
+	opts.Receipts = n.receipts
+	opts.Batch = n.batchOf
 }
 
 func groupWeights(k *keyPlan) (w [verbs]int) {

@@ -324,10 +324,8 @@ func (e homeEvent) String() string {
 // coordinator returns the product's coordinator, which waits as a task.
 func (t *task) coordinator() *home.Coordinator {
 	n, w := t.node, t.node.w
-	opts := *n.spans.opts
-	opts.Batch = n.batchOf
 	return &home.Coordinator{
-		Host: t, Options: &opts, Send: t.sendHome, Parse: w.parseSpanning, SlotsPerPartition: object.SlotCount / len(n.parts),
+		Host: t, Options: n.spans.opts, Send: t.sendHome, Parse: w.parseSpanning, SlotsPerPartition: object.SlotCount / len(n.parts),
 		Directory: func(fn func(*home.Directory)) { fn(&n.spans.directory) },
 		Leads:     func(s object.Slot) bool { return w.ringOf(n.target).Lookup(ring.Slot(s))[0] == ring.NodeID(n.id) },
 		Transact: func(tx *span.Transaction) error {

@@ -59,16 +59,13 @@ func (co *Coordinator) offer(now timing.Time, op *inflight.Op, send []bool) {
 // The message keeps receipt.
 func MakeTentative(m *wire.Write, en *local.Env, try request.Try, receipt *wire.Receipt, op request.Op) {
 	m.Reason, m.Tell, m.Guarded = wire.ReasonClient, true, true
-	switch {
-	case try.Born != 0:
+	if try.Born != 0 {
 		receipt.Origin = try.Origin
 		receipt.Reply = op.Needs().Forward.AppendReply(receipt.Reply)
 		m.Born, m.Receipt = try.Born, receipt
-	case en.Repeatable(): // the reply stays in the operation
+	} else { // the reply stays in the operation
 		receipt.Origin = wire.Origin{Node: en.Opts.ID, Inc: en.Opts.Inc, ID: m.ID}
 		m.Born, m.Receipt = m.Stamp.HLC-1, receipt
-	default:
-		m.Born = m.Stamp.HLC - 1
 	}
 }
 

@@ -56,7 +56,7 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 	if err := CheckKeyLevels(en.Opts, r, reads, changed); err != nil {
 		return object.Stamp{}, err
 	}
-	if changed && en.Opts.Lifetime != nil {
+	if changed {
 		keys := reads.Keys
 		if reads.Open {
 			keys = r.Op.Reads().Keys // it has found more
@@ -117,7 +117,8 @@ func Events(r *request.Call, o *local.Options) (*outbox.Events, error) {
 func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
-	x.In.MayPage, x.MayFill, x.In.LastValues = o.MayPage, fillAllowed, nil
+	x.In.NoPages = false
+	x.MayFill, x.In.LastValues = fillAllowed, nil
 	if f := o.Outbox.Filter(); f != nil && f.ValueBytes > 0 {
 		x.In.LastValues = f
 	}
@@ -127,7 +128,7 @@ func ApplyOptions(r *request.Call, o *local.Options) {
 // prepare is ApplyOptions without the row forms that the request's level rules out.
 func prepare(r *request.Call, en *local.Env, reads *object.ReadSet) {
 	ApplyOptions(r, en.Opts)
-	r.Exec.In.MayPage, r.Exec.MayFill = mayPage(r, en), mayFill(r, en, reads)
+	r.Exec.In.NoPages, r.Exec.MayFill = !mayPage(r, en), mayFill(r, en, reads)
 }
 
 // mayFill returns object.Mutation.MayFill for a write. A fill is never kept as hints.
@@ -155,7 +156,7 @@ func disown(r *request.Call, en *local.Env) {
 // A cache's key cannot be linearizable: a replica that was down for long can bring it back after its deletion.
 func CheckKeyLevels(o *local.Options, r *request.Call, reads *object.ReadSet, changed bool) error {
 	linear := r.Linear()
-	if linear && o.Lifetime == nil || !linear && (o.LinearOnly == nil || !changed || r.Aside) {
+	if !linear && (!changed || r.Aside) {
 		return nil
 	}
 	keys := reads.Keys
@@ -185,7 +186,7 @@ func Load(r *request.Call, en *local.Env, reads *object.ReadSet, from local.Sour
 	r.Steps.MayLong = r.ReadsLong && (!r.Write || en.Single)
 	// The driver of a local request can begin it again only while it waits for the first step.
 	r.Steps.MayWalk = r.ReadsLong && (r.From.Node != 0 || en.Out.Current.Req == r)
-	if en.Opts.PackedHead != nil && reads.Heads && r.Op.Needs().RemovesKey {
+	if reads.Heads && r.Op.Needs().RemovesKey {
 		r.Steps.Clears.HLC = en.Host.Now()
 	}
 	err := en.LoadView(&r.Exec, &r.Steps, r.Slot, reads, from)
@@ -335,12 +336,9 @@ func settleGrown(r *request.Call, key int, more *object.ReadSet, where func(key 
 //
 // See "Replicas" in docs/design/rows.md.
 
-// mayPage returns object.Input.MayPage for a request. A write below a majority converts no string, so its key stays usable at that level.
-func mayPage(r *request.Call, en *local.Env) func() bool {
-	if en.Single || request.IsStrictMajority(r.WriteLevel, en.Place.Most()) {
-		return en.Opts.MayPage
-	}
-	return func() bool { return false }
+// mayPage reports whether a request may store a string as pages. A write below a majority converts no string, so its key stays usable at that level.
+func mayPage(r *request.Call, en *local.Env) bool {
+	return en.Single || request.IsStrictMajority(r.WriteLevel, en.Place.Most())
 }
 
 // raiseForPages raises the levels and widens the read set of a request whose view has a paged string. It reports whether it has changed

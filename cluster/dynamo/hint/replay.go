@@ -179,7 +179,7 @@ func (hs *Store) addAnchors(b *replay, m *wire.Write) error {
 // does not wait for the rate, since the node cannot become the primary before.
 func (hs *Store) send(now timing.Time, h *hintTarget) bool {
 	target, pacer := h.node, hs.Opts.HintPacer
-	waits := pacer != nil && !pacer.MaySendHints()
+	waits := !pacer.MaySendHints()
 	if waits && !h.mayBeDone {
 		return true
 	}
@@ -199,9 +199,7 @@ func (hs *Store) send(now timing.Time, h *hintTarget) bool {
 	for i, row := range b.rows {
 		wait, size = wait+timing.CarryTime(len(row)), size+len(b.keys[i])+len(row)
 	}
-	if pacer != nil {
-		pacer.SentHints(size)
-	}
+	pacer.SentHints(size)
 	wait, h.unackedAt = h.timer.timeout(wait), now
 	b.id, b.sent, b.due = hs.Out.NextID(), now, now+wait
 	hs.replays = append(hs.replays, b)

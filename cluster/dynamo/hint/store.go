@@ -302,10 +302,7 @@ func (hs *Store) loadTarget(target object.NodeID) error {
 
 // first calls fn with the first hint in a range, if there is any. The row of a long hint may be nil.
 func (hs *Store) first(lo, hi []byte, fn func(key, row []byte)) error {
-	if skim := hs.Opts.Skim; skim != nil {
-		return skim(lo, hi, func(key, row []byte, _ int) bool { fn(key, row); return false })
-	}
-	return hs.Host.Scan(lo, hi, func(key, row []byte) bool { fn(key, row); return false })
+	return hs.Opts.Skim(lo, hi, func(key, row []byte, _ int) bool { fn(key, row); return false })
 }
 
 // Refused handles a batch that the store did not take. targets has the node of each hint that the batch was to store.

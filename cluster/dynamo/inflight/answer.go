@@ -155,10 +155,7 @@ func (ot *Table) errorWords(op request.Op, err error) []byte {
 	if own := op.Needs().Errors; own != nil {
 		return own.AppendError(nil, err)
 	}
-	if ot.Opts.Errors != nil {
-		return ot.Opts.Errors.AppendError(nil, err)
-	}
-	return []byte(err.Error())
+	return ot.Opts.Errors.AppendError(nil, err)
 }
 
 func wireCount(c quorum.Count) wire.Count {

@@ -13,14 +13,14 @@ import (
 //
 //   - The operation is large. It gets the Time of its Work when it asks replicas and when it sends rows. A node that waits for the operation,
 //     or for a large reply, gets the same time by a NoticeDelay.
-//   - An owner of the partition, or this node, is busy with a large step of any operation: see Options.BusyUntil.
+//   - An owner of the partition, or this node, is busy with a large step of any operation: see local.Peer.BusyUntil.
 //   - The operation waits for keys that other transactions use in turn: see txn/wait.go.
 
 // Resume reports to the driver that this step continues an operation, if the operation is large.
 func (ot *Table) Resume(op *Op) {
 	w := timing.ArgumentWork(op.Req.Bytes)
 	w.Rows = max(w.Rows, len(op.Reads.Keys)+len(op.Reads.Elements))
-	if w.Rows >= timing.LargeRows && ot.Opts.Working != nil {
+	if w.Rows >= timing.LargeRows {
 		ot.Opts.Working(ot.Place.Number, w)
 	}
 }

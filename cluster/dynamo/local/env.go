@@ -174,12 +174,7 @@ func (en *Env) StoresSome() (some bool, err error) {
 }
 
 // Peek reads a stored row, without counting that as work of the step.
-func (en *Env) Peek(key []byte) ([]byte, error) {
-	if peek := en.Opts.Peek; peek != nil {
-		return peek(nil, key)
-	}
-	return en.Host.Get(nil, key)
-}
+func (en *Env) Peek(key []byte) ([]byte, error) { return en.Opts.Peek(nil, key) }
 
 // Cluster returns what the path of an operation depends on in this partition.
 func (en *Env) Cluster() route.Cluster {
@@ -191,15 +186,13 @@ func (en *Env) Cluster() route.Cluster {
 
 // KeepReceipt passes a Write to the driver if it has receipts.
 func (en *Env) KeepReceipt(m *wire.Write) {
-	if (m.Receipt != nil || m.Commit != nil) && en.Opts.KeepReceipt != nil {
-		en.Opts.KeepReceipt(m)
+	if m.Receipt != nil || m.Commit != nil {
+		en.Opts.Receipts.Keep(m)
 	}
 }
 
 // KeepsSiblings reports whether a key has the rule "conflict: siblings".
-func (en *Env) KeepsSiblings(key object.KeyRef) bool {
-	return en.Opts.KeepsSiblings != nil && en.Opts.KeepsSiblings(key.Name)
-}
+func (en *Env) KeepsSiblings(key object.KeyRef) bool { return en.Opts.KeepsSiblings(key.Name) }
 
 // homeLasts is for how many ms after a request to its home a partition ignores lateness.
 const homeLasts = 2000
@@ -301,9 +294,6 @@ func UnableStatus(err error) wire.Status {
 	return wire.StatusUnable
 }
 
-// Repeatable reports whether the transactions that begin now are recovered by repeats.
-func (en *Env) Repeatable() bool { return en.Opts.Receipts != nil }
-
 // ReceiptGaps records for which transactions of a partition the node's receipts prove nothing.
 type ReceiptGaps struct {
 	// A transaction that was born before horizon may have run without a receipt: at the only replica, before this node became an owner, or
@@ -336,9 +326,6 @@ func (g *ReceiptGaps) AdmitAlone(try request.Try) error {
 // Recall answers a question from this node's receipts. The answer is also a promise to take no tentative write of that transaction any more.
 func (en *Env) Recall(m *wire.Recall) *wire.Recalled {
 	en.Receipts.NoteSearch(m.Born)
-	if en.Opts.Receipts == nil {
-		return &wire.Recalled{Horizon: en.Host.Now()}
-	}
 	reply := en.Opts.Receipts.Recall(m)
 	reply.Horizon = max(reply.Horizon, en.Receipts.Horizon)
 	return reply

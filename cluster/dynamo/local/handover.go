@@ -93,7 +93,7 @@ func (en *Env) noteEntry(e *wire.Entry) {
 	switch r := e.Record; {
 	case e.Span == nil && e.Stamp.Node != en.Opts.ID:
 		en.handover.foreign = max(en.handover.foreign, e.Last)
-	case e.Span != nil && r != nil && r.Owner == en.Opts.ID && en.Opts.Outbox != nil:
+	case e.Span != nil && r != nil && r.Owner == en.Opts.ID:
 		en.followRecords(r.Stamp.HLC)
 	}
 }

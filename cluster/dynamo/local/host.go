@@ -75,86 +75,64 @@ func (p Peer) AnnouncesSickness() bool { return p.Sick() && p.Sickness != sickne
 // Avoided reports whether the member is the last choice to run an operation at a level.
 func (p Peer) Avoided(level quorum.Level) bool { return p.Sick() || p.CutOff && !level.Local() }
 
-// Options are what a partition's core is made of.
+// Options are what a partition's core is made of. Every part is required, except IsCold.
 type Options struct {
 	ID     object.NodeID
 	Inc    object.Incarnation
 	Secret object.Secret
+	KeyRules
 	// NoHints says that the node keeps no hints in any partition, so that a new one need not look for its own.
 	NoHints bool
-	// Founds says that nobody has run a write of the partition yet.
-	Founds bool
-	// Frequency is object.Input's. Peek is Host.Get for a read that does not count as work of the step. Both may be nil.
+	// Frequency is object.Input's. Peek is Host.Get for a read that does not count as work of the step.
 	Frequency func(key object.KeyRef) (counter int, counted bool)
 	Peek      func(dst, key []byte) (row []byte, err error)
-	// Skim is Host.Scan, except that it may pass nil for a long row. Only the opening of a partition calls it. It may be nil.
+	// Skim is Host.Scan, except that it may pass nil for a long row. Only the opening of a partition calls it.
 	Skim func(lo, hi []byte, fn func(key, row []byte, size int) bool) error
-	// IsCold begins to fetch a row, and reports whether a read would wait for a storage tier; nil: there is no tier. It needs no mutex.
+	// IsCold begins to fetch a row, and reports whether a read would wait for a storage tier. It needs no mutex. It is nil
+	// on a node without a tier.
 	IsCold func(key []byte) bool
-	// PackedHead saves the download of expired collections. It may be nil.
+	// PackedHead saves the download of expired collections.
 	PackedHead rows.PackedHead
-	// StringHead saves the reads of strings that an operation does not need. It may be nil.
+	// StringHead saves the reads of strings that an operation does not need.
 	StringHead rows.StringHead
-	// Defers saves the reads of rows that are overwritten. It may be nil.
+	// Defers saves the reads of rows that are overwritten.
 	Defers rows.Defers
-	// HasRoom is object.Budget's; nil: no operation is refused for its memory.
-	HasRoom func(bytes int) bool
-	// Disks is nil if only the store knows when it is full.
-	Disks Disks
-	// HintPacer is nil if hints are delivered as fast as their targets take them.
+	// HasRoom is object.Budget's.
+	HasRoom   func(bytes int) bool
+	Disks     Disks
 	HintPacer HintPacer
 	// AcceptDataLoss lets a damaged register be rebuilt without the owners that cannot answer. Committed transactions may be lost then.
 	AcceptDataLoss bool
-	// LargeStrings may be nil.
-	LargeStrings rows.LargeStrings
-	// Bundles says that the driver's store takes the writes of an object.Bundler.
-	Bundles bool
-	// MayPage is object.Input's.
-	MayPage func() bool
-	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. Only a cache's keys have a lifetime. nil: there is
-	// no cache.
-	Lifetime func(name []byte) int64
-	// NoCache reports that Lifetime returns 0 for all keys at present, which saves scans; nil: it never does.
-	NoCache func() bool
-	// KeepsSiblings reports whether a key has the rule "conflict: siblings"; nil: no key has. It is called for each key that is loaded, with
-	// mutexes held.
-	KeepsSiblings func(name []byte) bool
-	// LinearOnly reports whether only writes at LINEAR may change a key, except for expiry, eviction and flushes; nil: no key is like that.
-	LinearOnly func(name []byte) bool
-	// WeakWrite is called when this node begins a client's write that needs no majority of the replicas; it may be nil.
+	LargeStrings   rows.LargeStrings
+	// WeakWrite is called when this node begins a client's write that needs no majority of the replicas.
 	WeakWrite func()
-	// Checkpoints lets the cluster recognise an old copy of this node's disk; nil: the node keeps no checkpoints.
+	// Checkpoints lets the cluster recognise an old copy of this node's disk.
 	Checkpoints Checkpoints
-	// Elements has what was read lately of long collections; nil keeps nothing. The driver tells it of rows that it removes itself: see Batch.
+	// Elements has what was read lately of long collections. The driver tells it of rows that it removes itself: see Batch.
 	Elements *elementcache.Cache
-	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated; it may be nil.
+	// Working is called within a step, before a large operation that began in an earlier step is loaded and evaluated.
 	Working func(ring.Partition, timing.Work)
-	// AuditChanged is called within a step that may change a settled AuditStatus. It may be nil.
+	// AuditChanged is called within a step that may change a settled AuditStatus.
 	AuditChanged func(ring.Partition)
 	// Progress is called again and again while this node coordinates a large transaction over several slots, and keeps the node busy. pause is how
-	// long the coordinator may compute before its next steps. It may be nil.
+	// long the coordinator may compute before its next steps.
 	Progress func(pause timing.Time)
 	// Snapshot returns a snapshot of the slot of a request. It is called within a step, and only for requests with ReadsLong.
 	Snapshot func(*request.Request) object.Snapshot
 	// SyncTransactions reports whether a compound transaction that changes several rows is synced, so that a power cut cannot split it.
-	// nil: it is false.
 	SyncTransactions func() bool
 	// Batch returns an operation that runs the first n of ops one after the other, and leaves each reply in its own Op. All of them write, and
-	// have the same keys. With n below 2 there is no batch. nil: there never is.
+	// have the same keys. With n below 2 there is no batch.
 	Batch func(ops []request.Op) (all request.Op, n int)
 	// Errors words the errors of forwarded operations without Needs.Errors, such as the steps of a spanning transaction.
-	// nil: they are sent as their Error text.
 	Errors request.ErrorWriter
-	// KeepReceipt is called with each Write that this node makes with receipts; nil: none is kept. The driver keeps those that it
-	// receives, if wire.Write.ProvesReceipts.
-	KeepReceipt func(*wire.Write)
-	// TimeConfirmed reports whether a majority of the members has confirmed the time of Host.Now; nil: it always has.
+	// TimeConfirmed reports whether a majority of the members has confirmed the time of Host.Now.
 	TimeConfirmed func() bool
-	// WallMillis returns the machine's clock, which dates the empty partitions of a node that does not know the time yet. It may be nil.
+	// WallMillis returns the machine's clock, which dates the empty partitions of a node that does not know the time yet.
 	WallMillis func() int64
-	// Receipts has the receipts that were kept; nil: no transaction is repeated.
+	// Receipts has the receipts that were kept.
 	Receipts ReceiptLog
-	// Outbox chooses the writes that get a record; nil: none does. The driver passes each stored batch to Outbox.Stored.
+	// Outbox chooses the writes that get a record. The driver passes each stored batch to Outbox.Stored.
 	Outbox *outbox.Outbox
 
 	Limits Limits
@@ -162,8 +140,34 @@ type Options struct {
 	rows rows.Options // made of the others
 }
 
+// KeyRules answer questions about the keyspace rules, which may change at any time. They are called for each key, with mutexes held.
+type KeyRules struct {
+	// Lifetime returns after how many ms a key expires that is written without an expiry; 0: never. Keys with a lifetime are a cache.
+	Lifetime func(name []byte) int64
+	// HasCache returns false if Lifetime returns 0 for all keys, which saves scans.
+	HasCache func() bool
+	// KeepsSiblings reports whether a key has the rule "conflict: siblings".
+	KeepsSiblings func(name []byte) bool
+	// LinearOnly reports whether only writes at LINEAR may change a key, except for expiry, eviction and flushes.
+	LinearOnly func(name []byte) bool
+	// WriteLevel returns the level at which a key is written unless its client chooses another. If that is below QUORUM, the keys of a
+	// cache are evicted and swept even without a majority.
+	WriteLevel func(name []byte) quorum.Choice
+}
+
+// DefaultKeyRules returns the KeyRules of a node without keyspace rules.
+func DefaultKeyRules() KeyRules {
+	return KeyRules{
+		Lifetime:      func([]byte) int64 { return 0 },
+		HasCache:      func() bool { return false },
+		KeepsSiblings: func([]byte) bool { return false },
+		LinearOnly:    func([]byte) bool { return false },
+		WriteLevel:    func([]byte) quorum.Choice { return quorum.Choice{Level: quorum.Quorum} },
+	}
+}
+
 // GuessesTime reports whether the time of Host.Now is unconfirmed.
-func (o *Options) GuessesTime() bool { return o.TimeConfirmed != nil && !o.TimeConfirmed() }
+func (o *Options) GuessesTime() bool { return !o.TimeConfirmed() }
 
 // HintPacer limits the rate at which all partitions of a node deliver hints. Its methods are called within a step, and must not block.
 type HintPacer interface {
@@ -249,6 +253,8 @@ type Checkpoints interface {
 
 // ReceiptLog has the receipts that a node has kept. The core calls it within a step, so no method may wait.
 type ReceiptLog interface {
+	// Keep takes the receipts of a Write that this node has made. The driver keeps those that it receives, if wire.Write.ProvesReceipts.
+	Keep(*wire.Write)
 	// Recall answers a question. The answer has no header, and belongs to the caller.
 	Recall(*wire.Recall) *wire.Recalled
 	// Has reports whether this very run of a tentative write has left its receipt.
@@ -256,9 +262,6 @@ type ReceiptLog interface {
 	// Import adds all receipts with which another node has answered. It returns false if they are malformed.
 	Import(body []byte) bool
 }
-
-// HasCache reports whether some keys may be a cache.
-func (o *Options) HasCache() bool { return o.Lifetime != nil && (o.NoCache == nil || !o.NoCache()) }
 
 func (l Limits) withDefaults() Limits {
 	setDefault(&l.InFlight, 4096)

@@ -91,12 +91,12 @@ func (en *Env) OutdatedRows(sent object.HLC) bool {
 // ErrMarkUnreadable reports that a partition cannot be opened without its purge watermark, which no other node can send.
 var ErrMarkUnreadable = errors.New("the purge watermark cannot be read")
 
-// Some keys are a cache (Options.Lifetime). All of them expire, and what is dead among them is purged after a while, whether or not all members have agreed:
+// Some keys are a cache (KeyRules.Lifetime). All of them expire, and what is dead among them is purged after a while, whether or not all members have agreed:
 // a replica that was down for longer may show such a key again, until it expires.
 
 // PurgedOf is purged for one key.
 func (en *Env) PurgedOf(name []byte) object.HLC {
-	if en.Opts.Lifetime == nil || en.Opts.Lifetime(name) == 0 {
+	if en.Opts.Lifetime(name) == 0 {
 		return en.Purged()
 	}
 	return en.purgedCache()

@@ -79,7 +79,7 @@ func (r *AuditRecord) Unaudited() audit.Record { return audit.Record{Unswept: r.
 // Trust makes the partition audited. Auditor.Save stores that later.
 func (r *AuditRecord) Trust() {
 	r.Record, r.Unsaved = audit.Record{Audited: true, Ended: r.en.Host.Now()}, true
-	if o := r.en.Opts; o.GuessesTime() && o.WallMillis != nil {
+	if o := r.en.Opts; o.GuessesTime() {
 		r.Ended = object.HLCOf(o.WallMillis())
 	}
 }
@@ -99,11 +99,7 @@ func (r *AuditRecord) Put(record audit.Record) {
 }
 
 // Notify calls Options.AuditChanged.
-func (r *AuditRecord) Notify() {
-	if changed := r.en.Opts.AuditChanged; changed != nil {
-		changed(r.en.Place.Number)
-	}
-}
+func (r *AuditRecord) Notify() { r.en.Opts.AuditChanged(r.en.Place.Number) }
 
 // PutAlone is Put for a step that otherwise only deletes rows, so that a full disk accepts the batch.
 func (r *AuditRecord) PutAlone(record audit.Record) {

@@ -22,7 +22,7 @@ func (rs Reserve) Admit(r *request.Call, frees bool) error {
 	rs.Out.Undo.Frees, rs.Out.Undo.Grows = frees, !frees
 	disks := rs.Opts.Disks
 	switch {
-	case rs.Alone, rs.Out.Undo.Frees, disks == nil, !slices.ContainsFunc(rs.Place.IDs, disks.Full):
+	case rs.Alone, rs.Out.Undo.Frees, !slices.ContainsFunc(rs.Place.IDs, disks.Full):
 		return nil
 	case disks.Full(rs.Opts.ID):
 		return &request.StoreError{Err: request.ErrDiskFull}
@@ -71,7 +71,7 @@ func (rs Reserve) OthersSuffice(r *request.Call, without object.NodeID) bool {
 	return t.Check() == nil
 }
 
-func (rs Reserve) full(id object.NodeID) bool { return rs.Opts.Disks != nil && rs.Opts.Disks.Full(id) }
+func (rs Reserve) full(id object.NodeID) bool { return rs.Opts.Disks.Full(id) }
 
 // hasSpace reports whether owner i is alive, and not known to be full.
 func (rs Reserve) hasSpace(i int) bool {
@@ -121,8 +121,6 @@ func (en *Env) MayUseReserve() bool {
 		return false
 	case rs.onlyState(), removesRows(&en.Out.Ready):
 		return true
-	case en.Opts.Disks == nil:
-		return false
 	case u.Round != 0, u.Applies != 0, u.Settles != 0: // the entries were admitted, and keep their keys locked until they are stored
 		return true
 	case u.Adds, u.Vote != nil:

@@ -50,13 +50,8 @@ func (h *rowHost) Put(w object.Write) {
 
 // BeginBundles implements rows.Bundling.
 func (h *rowHost) BeginBundles(f *object.Fill) (end func(), copies bool) {
-	if h.Opts.Working != nil {
-		size := f.Size()
-		h.Opts.Working(h.Place.Number, timing.Work{Rows: size.Elements, Bytes: size.Bytes})
-	}
-	if !h.Opts.Bundles {
-		return func() {}, false
-	}
+	size := f.Size()
+	h.Opts.Working(h.Place.Number, timing.Work{Rows: size.Elements, Bytes: size.Bytes})
 	h.bundler = new(object.Bundler)
 	return func() { h.Ready.Writes, h.bundler = h.bundler.Flush(h.Ready.Writes), nil }, true
 }

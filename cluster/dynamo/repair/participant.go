@@ -152,8 +152,6 @@ func (pt *participant) perform(now timing.Time, from object.NodeID, number uint6
 func passCheckpoint(o *local.Options, q *question, pl *local.Placement) bool {
 	c := rollback.Checkpoint{Epoch: pl.Ring.Epoch(), Time: q.floor}
 	switch {
-	case o.Checkpoints == nil:
-		return true
 	case q.stage == stageAgree:
 		return o.Checkpoints.Reach(c)
 	case q.limited:

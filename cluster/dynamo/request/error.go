@@ -67,7 +67,7 @@ func (e *RemoteError) Error() string { return e.Text }
 // KeyLevelError reports a key that does not allow the level of an operation. Nothing was stored.
 type KeyLevelError struct {
 	Key string
-	// Cache says that the operation is at LINEAR and the key is a cache's. Otherwise the operation has changed a key of Options.LinearOnly.
+	// Cache says that the operation is at LINEAR and the key is a cache's. Otherwise the operation has changed a key of KeyRules.LinearOnly.
 	Cache bool
 }
 

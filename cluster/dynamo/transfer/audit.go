@@ -116,7 +116,7 @@ func (c *auditCopy) count(en *local.Env, rows []wire.KeyedRow) {
 func mayBeMissing(r *wire.Row, en *local.Env) bool {
 	k := object.KeyState{Database: en.Tombstones.Of(r.Ref.DB)}
 	switch {
-	case r.Database, en.Opts.Lifetime != nil && en.Opts.Lifetime(r.Ref.Name) != 0:
+	case r.Database, en.Opts.Lifetime(r.Ref.Name) != 0:
 		return true
 	case len(r.Sub) > 0:
 		var e object.ElementRow

@@ -209,12 +209,8 @@ func (tr *Transfers) ReceiveRegister(now timing.Time, from object.NodeID, m *wir
 		tr.ownBatch(now, t)
 		tr.voter.Copy(m)
 	}
-	if tr.Repeatable() {
-		t.peek.receipts = true
-		tr.askPeek(t)
-	} else {
-		tr.endPeek(t, m.HLC)
-	}
+	t.peek.receipts = true
+	tr.askPeek(t)
 	return true
 }
 

@@ -124,8 +124,8 @@ func (ss *Syncs) Receive(now timing.Time, from object.NodeID, m wire.Message) bo
 		if ss.en.Out.Step.Batch {
 			ss.merging, s.moved = s, true
 		}
-		if progress := ss.en.Opts.Progress; progress != nil && now-s.began >= longSync {
-			progress(0)
+		if now-s.began >= longSync {
+			ss.en.Opts.Progress(0)
 		}
 		ss.kick()
 		return true

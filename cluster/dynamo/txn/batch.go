@@ -19,9 +19,6 @@ func (tx *Transactions) batch(now timing.Time, op *inflight.Op, waiting []*locks
 	if op.Req.HomeOp() != nil {
 		join = batchOfHome
 	}
-	if join == nil {
-		return
-	}
 	selected := locks.SelectBatch(len(waiting), func(i int) locks.Candidate { return tx.candidate(now, waiting[i]) })
 	if selected == nil {
 		return
@@ -108,7 +105,7 @@ func (tx *Transactions) nearLimit(r *request.Call) bool {
 
 // readJoinsWrites reports whether a read is to wait for its keys, since it can then run in their next batch without any message.
 func (tx *Transactions) readJoinsWrites(op *inflight.Op) bool {
-	return tx.Opts.Batch != nil && batchable(op) && tx.queue.Contested(tx.Opts.Secret, op.Reads.Keys)
+	return batchable(op) && tx.queue.Contested(tx.Opts.Secret, op.Reads.Keys)
 }
 
 // maxReadRows limits the rows of a read in a batch. A larger read would delay the writes.

@@ -73,7 +73,7 @@ func (tx *Transactions) HasCarried(id object.Stamp, slot object.Slot) bool {
 
 // mayCarry reports whether a new version needs none of the rules that hold back or refuse an Accept.
 func (tx *Transactions) mayCarry(bytes int) bool {
-	if disks := tx.Opts.Disks; disks != nil && slices.ContainsFunc(tx.Place.IDs, disks.Full) {
+	if slices.ContainsFunc(tx.Place.IDs, tx.Opts.Disks.Full) {
 		return false
 	}
 	return !tx.voter.Paused() && tx.Out.Order == nil && tx.Out.Removals == nil && tx.leader.proposer.Bytes() <= min(bytes, tx.Opts.Limits.LongBytes)

@@ -38,7 +38,8 @@ func (tx *Transactions) propose(now timing.Time, op *inflight.Op, send []bool) {
 		tx.dispatcher.Drop(now, op, request.ErrOverloaded)
 		return
 	}
-	op.Phase, op.Forward.Ring, op.Forward.Repeatable = inflight.Proposing, tx.Place.Ring, tx.Repeatable()
+	op.Phase = inflight.Proposing
+	op.Forward.Ring, op.Forward.Repeatable = tx.Place.Ring, true
 	tx.ops.Extend(op, 2*timing.WorkOfRows(e.Rows).Time())
 	tx.Kick()
 }
@@ -204,7 +205,7 @@ func addReceipts(r *request.Call, tx *Transactions, e *wire.Entry) error {
 //	a        reads x with c, and repairs it
 //	a        reads y with b, and writes a new value above that of T
 func NeedsSync(r *request.Call, o *local.Options) bool {
-	if !changesSeveralRows(r.Exec.Mutation.Changes) || o.SyncTransactions == nil || !o.SyncTransactions() {
+	if !changesSeveralRows(r.Exec.Mutation.Changes) || !o.SyncTransactions() {
 		return false
 	}
 	for member := range r.Each {

@@ -294,7 +294,7 @@ func (hs *holds) rivalOf(s *request.SpanStep, keys []locks.KeyID) (rival wire.Ho
 	return rival
 }
 
-// A long script over several slots keeps its coordinator busy: see Options.BusyUntil. Meanwhile its holds do not yield, and the operations
+// A long script over several slots keeps its coordinator busy: see local.Peer.BusyUntil. Meanwhile its holds do not yield, and the operations
 // that wait for them do not time out. Only time is at stake, since any hold may end at any moment.
 
 // prolong puts off the times at which the holds of busy coordinators yield and end. That has a limit, since a Release may have been lost.

@@ -120,7 +120,8 @@ func (hs *homes) sign(now timing.Time, s *request.SpanStep) bool {
 		hs.tx.dispatcher.Drop(now, op, err)
 		return false
 	}
-	op.Phase, op.Forward.Ring, op.Forward.Repeatable = inflight.Proposing, hs.tx.Place.Ring, hs.tx.Repeatable()
+	op.Phase = inflight.Proposing
+	op.Forward.Ring, op.Forward.Repeatable = hs.tx.Place.Ring, true
 	op.Replicate.Stamp, op.Replicate.Ticks = s.Entry.Stamp, int(s.Entry.Last-s.Entry.Stamp.HLC)+1
 	return true
 }

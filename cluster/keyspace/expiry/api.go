@@ -52,5 +52,5 @@ func (e *Expirer) Delay() time.Duration { return e.delays.longest() }
 // Delays reports whether Delay applies to a slot, because the sweep of one of its replicas is behind.
 func (e *Expirer) Delays(slot object.Slot) bool { return e.delays.cover(slot) }
 
-// HasLifetime reports whether a key expires even if it is written without an expiry. See cluster.Options.Lifetime.
+// HasLifetime reports whether a key expires even if it is written without an expiry. See local.KeyRules.Lifetime.
 func (e *Expirer) HasLifetime(name []byte) bool { return e.levels.hasLifetime(name) }

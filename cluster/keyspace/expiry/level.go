@@ -94,10 +94,7 @@ func (l *Levels) hasMajority(slot object.Slot) bool {
 func (l *Levels) mayRemoveAlone(k object.RowKey) bool {
 	r, policy, name := l.o.View.Ring(), l.o.Policy(), k.Ref.Name
 	replicas := len(r.Lookup(ring.Slot(k.Slot)))
-	level := quorum.Choice{Level: quorum.Quorum}
-	if l.o.WriteLevel != nil {
-		level = l.o.WriteLevel(name)
-	}
+	level := l.o.Rules.WriteLevel(name)
 	weakKey := level.Sloppy || !level.Level.ReadsMajority(replicas, r)
 	weakClients := l.o.View.Time() < timing.Time(l.weakUntil.Load())
 	switch {
@@ -110,9 +107,7 @@ func (l *Levels) mayRemoveAlone(k object.RowKey) bool {
 	return weakKey || weakClients && (!policy.Volatile() || replicas == 2)
 }
 
-func (l *Levels) hasLifetime(name []byte) bool {
-	return l.o.Lifetime != nil && l.o.Lifetime(name) != 0
-}
+func (l *Levels) hasLifetime(name []byte) bool { return l.o.Rules.Lifetime(name) != 0 }
 
 // hadLinearWrite reports whether the partition may hold a lease.
 func hadLinearWrite(p Partition) bool {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
+	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
@@ -76,9 +77,8 @@ type Options struct {
 	NewWriter func() Writer
 	Workers   int // goroutines of one pass
 
-	Policy     func() evict.Policy             // of eviction
-	WriteLevel func(name []byte) quorum.Choice // cluster.Options.WriteLevel; may be nil
-	Lifetime   func(name []byte) time.Duration // cluster.Options.Lifetime; may be nil
+	Policy func() evict.Policy // of eviction
+	Rules  local.KeyRules
 }
 
 func (o *Options) partitionOf(slot object.Slot) Partition {

@@ -89,7 +89,7 @@ func (s *service) run() error {
 	s.t.Home = &span.Home{Slot: b.Slot, Batch: b.ID, Until: b.Until, Replies: s.forReceipts}
 	s.t.Finds = s.finds
 	s.size, s.replies = 1, nil
-	if len(s.ops) > 1 && s.Options.Batch != nil {
+	if len(s.ops) > 1 {
 		if all, n := s.Options.Batch(s.ops); n > 1 {
 			s.t.Op, s.size = all, n
 		}

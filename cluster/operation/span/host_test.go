@@ -14,6 +14,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
 // scriptedHost plays the primaries by a script. Each line has the calls of one Run, or of one Post after the word "post":
@@ -186,7 +187,7 @@ func (op *testOp) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 
 func transactionOf(op *testOp) *Transaction {
 	return &Transaction{
-		Op: op, Write: true, ReadLevel: atQuorum(), WriteLevel: atQuorum(), Timeout: testTimeout, Options: &local.Options{ID: 1, Inc: 1},
+		Op: op, Write: true, ReadLevel: atQuorum(), WriteLevel: atQuorum(), Timeout: testTimeout, Options: coretest.Complete(nil, local.Options{ID: 1, Inc: 1}),
 		SlotOf: func(ref object.KeyRef) object.Slot { return object.Slot(ref.Name[1] - '0') },
 	}
 }

@@ -34,9 +34,6 @@ type meteredHost struct {
 
 // metered returns the host of one attempt.
 func metered(h Host, o *local.Options) Host {
-	if o.Progress == nil {
-		return h
-	}
 	return &meteredHost{Host: h, progress: o.Progress}
 }
 

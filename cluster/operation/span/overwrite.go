@@ -13,7 +13,7 @@ import (
 
 // onlyOverwrites reports whether an operation replaces its keys without a look at them.
 func onlyOverwrites(reads *object.ReadSet, o *local.Options) bool {
-	siblings := func(key object.KeyRef) bool { return o.KeepsSiblings != nil && o.KeepsSiblings(key.Name) }
+	siblings := func(key object.KeyRef) bool { return o.KeepsSiblings(key.Name) }
 	return reads.Blind && !reads.Local && !reads.Open && len(reads.Elements) == 0 && !slices.ContainsFunc(reads.Keys, siblings)
 }
 

@@ -9,10 +9,12 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/test/coretest"
 )
 
 func TestOnlyOverwrites(t *testing.T) {
-	o := &local.Options{KeepsSiblings: func(name []byte) bool { return name[0] == 's' }}
+	o := coretest.Complete(nil, local.Options{})
+	o.KeepsSiblings = func(name []byte) bool { return name[0] == 's' }
 	for name, c := range map[string]struct {
 		reads object.ReadSet
 		want  bool

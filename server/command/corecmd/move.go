@@ -98,7 +98,7 @@ func renaming(replace bool) command.Parser {
 // copyValue makes key to what from shows. REQUIRES: from exists.
 func copyValue(in *object.Input, m *object.Mutation, to int, from *object.KeyState) {
 	switch encoded := object.Encoded(from); {
-	case isSparse(from) && in.Pages():
+	case isSparse(from) && !in.NoPages:
 		copyPages(m, to, from, object.GenerationOf(in.Stamp))
 	case from.Type() == object.TypeString:
 		t, _ := from.Text()

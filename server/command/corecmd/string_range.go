@@ -190,7 +190,7 @@ func (s *editor) prepare(n int) bool {
 
 // cuts reports whether a change that leaves a plain string with n bytes cuts it into pages.
 func (s *editor) cuts(n int) bool {
-	return n > pagedAbove && !s.k.KeepsSiblings && s.in.Pages()
+	return n > pagedAbove && !s.k.KeepsSiblings && !s.in.NoPages
 }
 
 // parseAppend parses APPEND: https://redis.io/commands/append. The expiry stays. Like Redis it does not hold a new key to the limit: its

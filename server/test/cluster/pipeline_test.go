@@ -13,6 +13,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
@@ -40,6 +41,11 @@ const (
 	incrDeclared = "return(redis.call('incr',KEYS[1]))"
 	incrComputed = "return(redis.call('incr',KEYS[1]..ARGV[1]))"
 )
+
+func isProbe(m peerwire.Message) bool {
+	question, ok := m.(*peerwire.Ask)
+	return ok && ask.Question(question.What) == ask.Probe
+}
 
 // While the first write of a pipeline is stuck, no other client sees a later write.
 func TestPipelineDoesNotOvertake(t *testing.T) {
@@ -71,7 +77,8 @@ func TestPipelineDoesNotOvertake(t *testing.T) {
 				names := strings.NewReplacer("record", w.TagAt(2)+"record", "next", w.TagAt(0)+"next")
 				c := w.Dial(0)
 				c.WantPipelined(":1; :1", names.Replace("INCR next; DEL next")) // its primary takes the lead
-				w.Lose.Store(new(func(_, to object.NodeID, _ peerwire.Message) bool { return to == 3 }))
+				// Node 3 still answers probes. Otherwise it would count as late, and another replica would run the first write.
+				w.Lose.Store(new(func(_, to object.NodeID, m peerwire.Message) bool { return to == 3 && !isProbe(m) }))
 				n := c.SendAll(names.Replace(commands))
 				time.Sleep(200 * time.Millisecond) // of virtual time, and less than the timeout
 				w.Dial(0).Want(seen, "AT", "ONE", "EXISTS", names.Replace("next"))
