@@ -3,12 +3,10 @@ package cluster
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"math"
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/operation/waitlist"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -79,10 +77,6 @@ const heardWithin = time.Second
 func (n *Node) Heard() bool {
 	heard := !n.view.Sick(n.id)
 	n.asks.AskEach(n.view.ReachableOthers(n.view.Peers()), ask.Reachable, nil, heardWithin, func(answer []byte, err error) {
-		var remote *request.RemoteError
-		if errors.As(err, &remote) {
-			return // it does not know the question
-		}
 		heard = heard && err == nil && len(answer) == 1 && answer[0] == 1
 	})
 	return heard

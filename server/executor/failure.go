@@ -14,7 +14,6 @@ import (
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
-	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/stats"
 )
 
@@ -178,11 +177,6 @@ func remoteError(text string) resp.Error {
 	code, _, more := strings.Cut(text, " ")
 	if more && code != "" && strings.Trim(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == "" {
 		return resp.Error(text)
-	}
-	// Only the text tells this error from others, since the message has no code for it.
-	if why, ok := strings.CutPrefix(text, command.ErrBody.Error()+": "); ok {
-		return resp.Error("ERR the node that serves this key does not know the command or one of its options, so nothing was done; " +
-			"upgrade all nodes to the same version (its reply: " + why + ")")
 	}
 	return resp.Error("ERR the node that ran the operation refused it: " + text)
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace/conflict"
 	peerwire "github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -335,18 +334,6 @@ func TestSiblingWritesAreNotRepeated(t *testing.T) {
 		f.dies(deaths[2], nil, "DEL "+cart)
 		f.c.Next(":1")
 		siblingsOf(f.c, cart, "[]")
-	})
-}
-
-// The texts are those of a node from before these commands.
-func TestSiblingCommandsAtAnOlderPrimary(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newStubServer(t, view(3, 3))
-		c := r.DialForward()
-		for words, why := range map[string]string{"GETCTX k": `no command "getctx" on keys`, "SET k v CTX c": `"ERR syntax error"`} {
-			r.node.fail("k", &request.RemoteError{Text: "command: a passed operation cannot be read: " + why})
-			c.WantPrefix("-ERR the node that serves this key does not know the command", strings.Fields(words)...)
-		}
 	})
 }
 
