@@ -64,6 +64,20 @@ func TestAsCache(t *testing.T) {
 	}
 }
 
+func TestRetiredSettingGetsAdvice(t *testing.T) {
+	const advice = "the setting plain-transactions is gone: remove it. For cheaper writes"
+	_, err := embedded.Start(t.Context(), embedded.Config{Dir: t.TempDir(), Settings: settings{"plain-transactions": "yes"}})
+	if err == nil || !strings.Contains(err.Error(), advice) {
+		t.Errorf("a start with the setting: %v", err)
+	}
+	n := must(embedded.Start(t.Context(), embedded.Config{Dir: t.TempDir(), Settings: settings{"plain-transactions": "no"}}))
+	reply := harness.Dial(t, n.Addr()).Do("CONFIG", "SET", "Plain-Transactions", "yes")
+	closeNode(t, n)
+	if !strings.Contains(reply, advice) {
+		t.Errorf("CONFIG SET returns %q", reply)
+	}
+}
+
 func TestLogFollowsTheSetting(t *testing.T) {
 	var log bytes.Buffer
 	n := must(embedded.Start(t.Context(), embedded.Config{

@@ -58,8 +58,6 @@ func (s *settings) divide(changes []server.ConfigItem) (ofNode, ofRing []assignm
 	for _, c := range changes {
 		row, ok := conf.Lookup(c.Name)
 		switch {
-		case conf.IsRetired(c.Name):
-			return nil, nil, &server.ConfigError{Name: c.Name, Reason: new(conf.RetiredError).Error()}
 		case !ok:
 			return nil, nil, &server.ConfigError{Name: c.Name, Unknown: true, Reason: "there is no such setting"}
 		case !row.Runtime && row.Redis != "" && row.RedisText(now) == c.Value:

@@ -107,6 +107,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		Pushers:          n.sizes.Pushers,
 		Users:            users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
 		Version: n.version, ConfigFile: cfg.File, SpoolDir: engine.DirOf(n.store).Anchor(),
+		Retired:  map[string]string{conf.Retired: new(conf.RetiredError).Error()},
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {
 			return slices.Concat(infoLines("", n.countFigures()), startFigures(n.store), infoLines("store_", storeFigures(n.store.Metrics())),

@@ -306,9 +306,6 @@ func TestStoredRetiredSettingIsLoggedOnce(t *testing.T) {
 	if strings.Count(log.String(), "level=WARN") != 1 || !strings.Contains(log.String(), gone) {
 		t.Errorf("the log is:\n%s", &log)
 	}
-	if err := s.Set(pairs("Plain-Transactions", "no")); err == nil || !strings.Contains(err.Error(), gone+": remove it. For cheaper writes") {
-		t.Errorf("CONFIG SET: %v", err)
-	}
 	if err := s.Unset([]string{"plain-transactions"}); err != nil {
 		t.Fatal(err)
 	}

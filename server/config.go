@@ -85,6 +85,8 @@ func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		ch := ConfigItem{resp.Lower(pair[0]), string(pair[1])}
 		fact, known := holds[ch.Name]
 		switch {
+		case s.srv.opt.Retired[ch.Name] != "":
+			return resp.ConfigFailed(ch.Name, s.srv.opt.Retired[ch.Name]).Value()
 		case !known:
 			return resp.ConfigUnknown(pair[0]).Value()
 		case seen[ch.Name]:

@@ -98,6 +98,8 @@ type Options struct {
 	Version string
 	// ConfigFile is the path that INFO shows.
 	ConfigFile string
+	// Retired has the reason with which CONFIG SET refuses each setting that only earlier releases have.
+	Retired map[string]string
 	// SpoolDir is where an export keeps a large key while it reads it; empty: the system's directory for temporary files.
 	SpoolDir string
 
