@@ -415,4 +415,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 3bd03b2c8d2db392
+# Checksum: 7c16a042dcd33294

@@ -66,11 +66,18 @@ func (s *scenario) refuseUpgrade(flags, cause string) {
 	s.expectContainers(containers)
 }
 
+func (s *scenario) expectVersion(p pod, want string) {
+	s.t.Helper()
+	if got := s.run("kubectl exec " + p.Metadata.Name + " -- rondo version"); !strings.HasPrefix(got, "rondo "+want) {
+		s.t.Errorf("%s runs %s, want %s", p.Metadata.Name, got, want)
+	}
+}
+
 // expectThisRelease checks the release of each node, and that no pod has waited in vain for its turn.
 func (s *scenario) expectThisRelease() {
 	s.t.Helper()
 	for _, p := range s.api.pods("rondo") {
-		s.expect(p.Status.PodIP+":7379", "INFO server", "rondo_version:"+version.Number)
+		s.expectVersion(p, version.Number)
 	}
 	if s.api.hasEvent("RestartForced") {
 		s.t.Error("a pod has waited for a healthy cluster")
@@ -78,14 +85,15 @@ func (s *scenario) expectThisRelease() {
 	s.awaitNoPods("rondo-check")
 }
 
-// restartOneAtATime runs a script that begins a rollout, and checks that the cluster keeps its quorum.
+// restartOneAtATime runs a script that begins a rollout, and checks that no two pods stop together.
 func (s *scenario) restartOneAtATime(script string) {
 	s.t.Helper()
 	s.step("%s", script)
 	s.await("the end of the rollout", func() error {
 		pods := s.api.pods("rondo")
-		if ready := slices.DeleteFunc(slices.Clone(pods), func(p pod) bool { return !p.ready() }); len(ready) < 2 {
-			s.t.Fatalf("only %d pods are ready", len(ready))
+		staying := slices.DeleteFunc(slices.Clone(pods), func(p pod) bool { return !p.runs() || p.Metadata.DeletionTimestamp != "" })
+		if len(staying) < 2 {
+			s.t.Fatalf("all but %d pods are restarting", len(staying))
 		}
 		return rolledOut(s.api.statefulSet(), pods, 3)
 	})
@@ -151,7 +159,7 @@ func TestUpgradeOfManifest(t *testing.T) {
 
 	s.step("kubectl delete pod rondo-1")
 	s.awaitPod("rondo-1", "is ready", pod.ready)
-	s.expect(s.api.pod("rondo-1").Status.PodIP+":7379", "INFO server", "rondo_version:0.9.")
+	s.expectVersion(s.api.pod("rondo-1"), "0.9.0")
 	s.load.awaitWrites()
 
 	s.apply(manifest(checkout(manifestPath), manual, accept))
@@ -172,7 +180,7 @@ func (s *scenario) awaitRefusal(cause string) {
 	})
 }
 
-// The first pod has the new release while no controller runs. The cluster also has TLS for clients, which the check must use.
+// The first pod has the new release while no controller runs, and is evicted. The cluster also has TLS for clients, which the check must use.
 func TestUpgradeOfMixedCluster(t *testing.T) {
 	s := newScenario(t, medium)
 	prepareClientTLS(s)
@@ -184,10 +192,13 @@ func TestUpgradeOfMixedCluster(t *testing.T) {
 	s.step("kubectl scale deployment/rondo-controller --replicas 0")
 	s.awaitPod("rondo-2", "runs the new release", func(p pod) bool { return p.runs() && p.Metadata.Annotations["rondo/release"] != "" })
 	s.load.awaitWrites()
-	s.step("kubectl delete pod rondo-0 --grace-period 10")
+	s.step("kubectl delete pod rondo-2 --now")
 	s.step("kubectl set resources deployment/rondo-controller --requests cpu=10m; kubectl scale deployment/rondo-controller --replicas 1")
 	s.awaitMembers(members)
 	s.expectThisRelease()
+	if !s.api.hasEvent("RestartingTogether") {
+		t.Error("the controller has not restarted the other pods")
+	}
 	s.load.finish()
 }
 

@@ -9,10 +9,12 @@
 {{- $_ := set $check "command" (list "sh" "-c" (.Files.Get "hooks/start" | replace "$" "$$") "start" "check") }}
 {{- $_ := set $check "resources" (include "rondo.defaults" . | fromYaml).controller.resources }}
 
-{{- $spec := omit $pod.spec "affinity" "topologySpreadConstraints" "terminationGracePeriodSeconds" }}
+{{- $spec := omit $pod.spec "affinity" "topologySpreadConstraints" }}
 {{- $_ := set $spec "containers" (list $check) }}
 {{- $_ := set $spec "volumes" (append $spec.volumes (dict "name" "data" "emptyDir" dict)) }}
 {{- $_ := set $spec "restartPolicy" "Never" }}
+{{- /* The next attempt deletes this pod. Helm would take a pod that is still terminating for its own, and fail. */}}
+{{- $_ := set $spec "terminationGracePeriodSeconds" 0 }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" "helm.sh/hook-output-log-policy" "hook-failed" -}}
 apiVersion: v1
 kind: Pod
