@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/rondokv/rondo/test/testenv"
@@ -67,9 +68,14 @@ func complain(err error) int {
 // LastCommit is release 0.9, the last release before this build.
 const LastCommit = "67accb8a"
 
+//lint:global parallel tests would build the last release into the same file
+var buildingRelease sync.Mutex
+
 // LastRelease returns the path of the build of LastCommit, which is kept in bin/releases for the next run.
 func LastRelease(t testing.TB) string {
 	t.Helper()
+	buildingRelease.Lock()
+	defer buildingRelease.Unlock()
 	path, err := BuildLastRelease(t.TempDir())
 	Must(t, err)
 	return path

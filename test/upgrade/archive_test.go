@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -12,68 +11,76 @@ import (
 	"github.com/rondokv/rondo/test/harness"
 )
 
-// One range begins under the last release and outlasts the upgrade, while the tools of both releases read and prune the repository.
-func TestRangeGoesOnDuringUpgrade(t *testing.T) {
+// One restorable range begins under 0.9, and outlasts the upgrade.
+func TestRangeOutlastsUpgrade(t *testing.T) {
 	skipIfShort(t)
-	ctx, to := t.Context(), filepath.Join(t.TempDir(), "repository")
-	ring := startLastRelease(t, 3, "--backup.to", to)
-	target := harness.StartRondo(t, harness.Options{})
-	oldTool, newTool, restored := ring.Nodes[0].Options.Binary, target.Options.Binary, connect(t, target, 0)
-	if newTool == "" {
-		newTool = os.Getenv("RONDO_BIN")
-	}
+	t.Parallel()
+	for _, w := range ways() {
+		t.Run(w.name, func(t *testing.T) {
+			t.Parallel()
+			r := &rounds{t: t, repository: filepath.Join(t.TempDir(), "repository")}
+			ring := startLastRelease(t, 3, "--backup.to", r.repository)
+			first := ring.Nodes[0]
+			r.data = writeSmallKeys(t, first)
+			wantReply(t, first, "+OK", "CONFIG", "SET", "backup.continuous", "yes")
+			ring.Admin("backup", "base")
+			r.write(ring.Nodes...)
+			w.upgrade(t, ring, r.write)
+			awaitWhole(t, ring)
+			r.write(ring.Nodes...)
 
-	// After round i, the counter of each node is i+1.
-	var rounds []string
-	write := func() {
-		for i, n := range ring.Nodes {
-			harness.Must(t, connect(t, n, 0).Incr(ctx, fmt.Sprint("counter", i)).Err())
-		}
-		<-time.After(5 * time.Millisecond)
-		rounds = append(rounds, fmt.Sprint(time.Now().UnixMilli()))
-		<-time.After(5 * time.Millisecond)
-	}
-	check := func(tool string, round int) {
-		t.Helper()
-		harness.Must(t, restored.FlushAll(ctx).Err())
-		harness.Eventually(t, harness.Patience, "the restore of a round", func() error {
-			err := runTool(t, tool, "backup", "restore-keys", "base", "--at", rounds[round], "--from", to, "--all", "--to", "redis://"+target.Forward)
-			if err != nil {
-				<-time.After(time.Second) // each attempt starts a process
+			r.awaitRange()
+			harness.Must(t, runTool(t, thisBuild(), "backup", "prune", r.repository))
+			harness.Must(t, runTool(t, thisBuild(), "backup", "verify", r.repository))
+			for _, each := range r.done {
+				harness.Must(t, r.restoreKeys(each))
+				awaitData(t, r.target, &each.records)
 			}
-			return err
+			ring.Admin("restore", "--at", r.done[0].unixMilli, "--replace")
+			awaitData(t, ring.Nodes[1], &r.done[0].records)
 		})
-		want := fmt.Sprint([]int{round + 1, round + 1, round + 1}, " old")
-		if got := fmt.Sprint(restored.MGet(ctx, "counter0", "counter1", "counter2").Val(), " ", restored.Get(ctx, "base").Val()); got != want {
-			t.Errorf("%s restores round %d as %s; want %s", tool, round, got, want)
-		}
 	}
+}
 
-	first := connect(t, ring.Nodes[0], 0)
-	harness.Must(t, first.Set(ctx, "base", "old", 0).Err())
-	harness.Must(t, first.ConfigSet(ctx, "backup.continuous", "yes").Err())
-	harness.Must(t, runTool(t, oldTool, "admin", "backup", "base", "--addr", ring.Nodes[0].Admin))
-	write()
-	check(newTool, 0)
-	for i, n := range ring.Nodes {
-		n.Stop()
-		n.Upgrade()
-		awaitWhole(t, ring)
-		write()
-		for _, tool := range []string{oldTool, newTool} {
-			harness.Must(t, runTool(t, tool, "backup", "prune", to))
-			check(tool, i+1)
-			harness.Must(t, runTool(t, tool, "backup", "verify", to))
-		}
-	}
-	for round := range rounds {
-		check(newTool, round)
-	}
-	check(oldTool, len(rounds)-1)
+// rounds are the writes to a cluster with a continuous backup.
+type rounds struct {
+	t          *testing.T
+	repository string
+	data       *records
+	done       []round
+	target     *harness.Node // of restoreKeys
+}
 
-	harness.Must(t, runTool(t, newTool, "admin", "restore", "--at", rounds[0], "--replace", "--addr", ring.Nodes[0].Admin))
-	awaitWhole(t, ring)
-	if got := fmt.Sprint(connect(t, ring.Nodes[1], 0).MGet(ctx, "base", "counter0", "counter1", "counter2").Val()); got != "[old 1 1 1]" {
-		t.Errorf("the restored cluster has %s", got)
+// round has the records of a point in time.
+type round struct {
+	records
+	unixMilli string
+}
+
+// write makes a round of writes through some nodes, which have a majority.
+func (r *rounds) write(nodes ...*harness.Node) {
+	if len(nodes) == 0 {
+		return
 	}
+	for _, n := range nodes {
+		awaitData(r.t, n, r.data)
+		writeMore(r.t, n, r.data)
+	}
+	<-time.After(5 * time.Millisecond) // no write has the millisecond of the round
+	r.done = append(r.done, round{between(*r.data, *r.data), fmt.Sprint(time.Now().UnixMilli())})
+	<-time.After(5 * time.Millisecond)
+}
+
+// awaitRange waits until the range includes the last round.
+func (r *rounds) awaitRange() {
+	r.target = harness.StartRondo(r.t, harness.Options{})
+	harness.Eventually(r.t, harness.Patience, "the range includes all writes", func() error {
+		<-time.After(time.Second) // each attempt starts a process
+		return r.restoreKeys(r.done[len(r.done)-1])
+	})
+}
+
+func (r *rounds) restoreKeys(at round) error {
+	wantReply(r.t, r.target, "+OK", "FLUSHALL")
+	return runTool(r.t, thisBuild(), "backup", "restore-keys", "base", "--at", at.unixMilli, "--from", r.repository, "--all", "--to", "redis://"+r.target.Forward)
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/test/harness"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 // ending is the way in which an archived cluster of release 0.9 has ended.
@@ -33,11 +35,13 @@ func (e ending) archive() string { return release09().cluster() + "-" + string(e
 
 // This build opens each archived cluster of 0.9, settles its registers, and brings its replicas in sync.
 func TestEndedCluster(t *testing.T) {
+	t.Parallel()
 	for _, e := range endings() {
 		if testing.Short() && e != killed {
 			continue
 		}
 		t.Run(string(e), func(t *testing.T) {
+			t.Parallel()
 			dir := unpack(t, e.archive())
 			harness.Must(t, e.check(t, dir))
 			c := clusterIn(t, dir, release09().clusterFlags())
@@ -45,17 +49,17 @@ func TestEndedCluster(t *testing.T) {
 				c.flags = append(c.flags, acceptFlag)
 			}
 			for i := range c.Nodes {
-				c.start(i, "")
+				c.start(i)
 			}
 			awaitWhole(t, c.Ring)
+			checkSwitch(t, c.Ring, true)
 			c.verify(c.Nodes[0])
 			for _, n := range c.Nodes {
 				wantReply(t, n, "+OK", "AUTH", "app", "secret")
 				wantReply(t, n, "15", "CONFIG", "GET", "feed.db")
 				awaitHints(t, n)
 			}
-			harness.Must(t, wantOutput(t, c.Nodes[0], "admin repair --watch"))
-			awaitInSync(t, c.Nodes[0])
+			testenv.FullOnly(t, "repair", func() { awaitInSync(t, c.Nodes[0]) })
 			c.verifyAndWrite(c.Nodes[2])
 			killAll(c.Nodes)
 			harness.StartAll(c.Nodes...)
@@ -140,7 +144,7 @@ func readStore(t *testing.T, dir string) store {
 	db, err := engine.Open(copied, engine.Options{})
 	harness.Must(t, err)
 	defer func() { harness.Must(t, db.Close()) }()
-	hold, err := db.LoadState("upgrade-held")
+	hold, err := db.LoadState(upgrade.HoldState)
 	harness.Must(t, err)
 	s := store{format: formatOf(t, dir), holds: len(hold) > 0, clean: db.WasClean()}
 	harness.Must(t, engine.Deferrer{Store: db}.ScanStored([]byte{object.SpaceData}, []byte{object.SpaceData + 1}, func(key, _ []byte) bool {

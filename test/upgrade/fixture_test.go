@@ -56,7 +56,7 @@ func (r release) cluster() string    { return "cluster-" + r.commit }
 // clusterFlags have a name that keeps the gossip of other tests away, which may have got the ports that the directories remember.
 func (r release) clusterFlags() []string { return append(patient(), "--cluster.name", r.cluster()) }
 
-// binary returns the release's build. Without UPGRADE_OLD_BUILDS, it skips the test.
+// binary returns the release's build for a generator. Without UPGRADE_OLD_BUILDS, it skips the test.
 func (r release) binary(t *testing.T) string {
 	dir := os.Getenv("UPGRADE_OLD_BUILDS")
 	if dir == "" {
@@ -129,6 +129,29 @@ func loadContents(t *testing.T, path string) (c contents) {
 func (c *contents) save(t *testing.T, path string) {
 	text, err := json.Marshal(c)
 	harness.Must(t, cmp.Or(err, os.WriteFile(path, text, 0o600)))
+}
+
+// writeSmallKeys writes a small key of each type, and some keys in transactions.
+func writeSmallKeys(t *testing.T, n *harness.Node) *records {
+	data := &records{Accounts: newAccounts(4), Groups: newGroups(1)}
+	for _, k := range kinds() {
+		data.Ledgers = append(data.Ledgers, newLedger(k, "small"))
+	}
+	writeMore(t, n, data)
+	return data
+}
+
+// writeMore changes all keys of some records through a node.
+func writeMore(t *testing.T, n *harness.Node, data *records) {
+	t.Helper()
+	ctx, c := t.Context(), connect(t, n, 0)
+	harness.Must(t, data.fill(ctx, c, 10))
+	for _, a := range data.Accounts {
+		harness.Must(t, a.transfer(ctx, c, inMulti))
+	}
+	for _, g := range data.Groups {
+		harness.Must(t, g.overwrite(ctx, c))
+	}
 }
 
 // writeAllKinds writes a small and a large key of each type that a release has.

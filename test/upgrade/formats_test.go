@@ -12,12 +12,17 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/rondokv/rondo/engine/upgrade"
 	"github.com/rondokv/rondo/test/harness"
 )
 
 func TestOldDirectories(t *testing.T) {
+	t.Parallel()
+	if archived := len(releases()); archived != upgrade.Latest-1 {
+		t.Errorf("%d formats are archived, and this build has format %d: see testdata/README.md", archived, upgrade.Latest)
+	}
 	for _, r := range releases() {
-		if testing.Short() && r != release03() {
+		if testing.Short() && r != release03() && r != release09() {
 			continue
 		}
 		t.Run(r.standalone(), func(t *testing.T) {
@@ -37,6 +42,9 @@ func TestOldDirectories(t *testing.T) {
 func reopen(t *testing.T, dir string) {
 	ctx, data := t.Context(), loadContents(t, dir+".json")
 	node := harness.StartRondo(t, harness.Options{Dir: dir, Durability: "always"})
+	if format := formatOf(t, dir); format != upgrade.Latest {
+		t.Errorf("the store has format %d after the start", format)
+	}
 	verify := func() *redis.Client {
 		c := connect(t, node, 0)
 		harness.Eventually(t, harness.Patience, "keys are counted", func() error { return checkKeyspace(ctx, c, int(data.Keys)) })
@@ -76,18 +84,10 @@ func clusterIn(t *testing.T, dir string, flags []string) *oldCluster {
 
 func nodeDir(dir string, i int) string { return filepath.Join(dir, fmt.Sprint("node", i+1)) }
 
-// start starts the node with an index, or restarts it. An empty binary is this build.
-func (c *oldCluster) start(i int, binary string) *harness.Node {
+// start starts the node with an index for the first time.
+func (c *oldCluster) start(i int) *harness.Node {
 	c.t.Helper()
-	if n := c.Nodes[i]; n != nil {
-		if n.Running() {
-			n.Stop()
-		}
-		n.SetBinary(binary)
-		n.Start()
-		return n
-	}
-	o := harness.Options{Dir: nodeDir(c.dir, i), Binary: binary, Flags: slices.Clone(c.flags)}
+	o := harness.Options{Dir: nodeDir(c.dir, i), Flags: slices.Clone(c.flags)}
 	if other := slices.IndexFunc(c.Nodes, func(n *harness.Node) bool { return n != nil && n.Running() }); other >= 0 {
 		o.Flags = append(o.Flags, "--join", c.Nodes[other].Clients) // the ports have changed
 	}
@@ -98,15 +98,8 @@ func (c *oldCluster) start(i int, binary string) *harness.Node {
 // verify checks the keys and the function library through a node, once a majority is linked.
 func (c *oldCluster) verify(n *harness.Node) {
 	c.t.Helper()
-	ctx, client := c.t.Context(), connect(c.t, n, 0)
-	harness.Eventually(c.t, harness.Patience, "the old data", func() error {
-		err := c.verifyAll(ctx, client)
-		if errors.Is(err, errWrong) {
-			c.t.Fatal(err)
-		}
-		return err
-	})
-	got, err := client.FCall(ctx, "answer", nil).Int()
+	awaitData(c.t, n, &c.records)
+	got, err := connect(c.t, n, 0).FCall(c.t.Context(), "answer", nil).Int()
 	if err != nil || got != 42 {
 		c.t.Errorf("FCALL of the old library: %d, %v", got, err)
 	}
@@ -115,11 +108,7 @@ func (c *oldCluster) verify(n *harness.Node) {
 func (c *oldCluster) verifyAndWrite(n *harness.Node) {
 	c.t.Helper()
 	c.verify(n)
-	ctx, client := c.t.Context(), connect(c.t, n, 0)
-	harness.Must(c.t, c.fill(ctx, client, 10))
-	for _, a := range c.Accounts {
-		harness.Must(c.t, a.transfer(ctx, client, inMulti))
-	}
+	writeMore(c.t, n, &c.records)
 }
 
 // verifyOwnRows checks the keys of the ledgers in the store of a node whose peers are down.
@@ -127,20 +116,20 @@ func verifyOwnRows(t *testing.T, n *harness.Node, ledgers []*ledger) error {
 	return (&records{Ledgers: ledgers}).verifyAll(t.Context(), connectAt(t, n, "ONE"))
 }
 
-// A cluster that is stopped as a whole can skip releases. It finishes its open transactions, and brings a stale replica in sync.
+// A cluster can skip releases. It finishes its open transactions, and brings a stale replica in sync.
 func TestStoppedCluster(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	for _, r := range clusterReleases() {
-		if testing.Short() && r != release03() {
-			continue
-		}
 		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
 			c := openCluster(t, r, "--repair.interval", "5s")
-			stale := c.start(2, "")
+			stale := c.start(2)
 			if err := verifyOwnRows(t, stale, c.Ledgers); !errors.Is(err, errWrong) {
 				t.Fatalf("the third node of the fixture lacks nothing: %v", err)
 			}
 			stale.Stop()
-			first := c.start(0, "")
+			first := c.start(0)
 			hints, errHints := first.Metric("rondo_hint_bytes", "")
 			open, errOpen := first.Metric("rondo_oldest_transaction_seconds", "")
 			harness.Must(t, errors.Join(errHints, errOpen))
@@ -149,7 +138,7 @@ func TestStoppedCluster(t *testing.T) {
 			}
 
 			// The cluster has all features, although it has not met its third member.
-			second := c.start(1, "")
+			second := c.start(1)
 			c.verify(second)
 			harness.Must(t, connect(t, first, 0).JSONSet(t.Context(), "document", "$", "{}").Err())
 
@@ -180,9 +169,10 @@ func TestStoppedCluster(t *testing.T) {
 	}
 }
 
-// awaitInSync waits until the repairs have found the replicas of all partitions equal.
+// awaitInSync starts a repair, and waits until the replicas of all partitions are equal.
 func awaitInSync(t *testing.T, n *harness.Node) {
 	t.Helper()
+	mustRun(t, n, "admin", "repair", "--watch")
 	harness.Eventually(t, harness.Patience, "all replicas are in sync", func() error {
 		s, err := n.Status()
 		if err == nil && (s.Copies == nil || s.Copies.Level < s.Partitions) {

@@ -31,7 +31,7 @@ exec "$BINARY" "$@" --help
 // During a rollout, a container of an earlier release can restart with the new hooks, because all pods mount one ConfigMap.
 func TestHooksSuitEveryRelease(t *testing.T) {
 	harness.Tool(t, "sh")
-	for name, binary := range map[string]string{"0.8": harness.LastRelease(t), "this build": os.Getenv("RONDO_BIN")} {
+	for name, binary := range map[string]string{"0.9": harness.LastRelease(t), "this build": thisBuild()} {
 		for _, c := range []struct{ hook, env, call string }{
 			{"start", "POD_NAME=rondo-0", "server --founders"},
 			{"start", "POD_NAME=rondo-0 READY=yes", "server --join"},

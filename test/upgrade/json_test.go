@@ -53,32 +53,20 @@ func (d *document) check(t *testing.T, c *redis.Client) {
 	}
 }
 
-// At each stage, every node saves a document and edits all documents.
-func TestJSONDuringRollingUpgrade(t *testing.T) {
-	skipIfShort(t)
-	ring := startLastRelease(t, 3)
-	var documents []*document
-	stage := func() {
-		var clients []*redis.Client
-		for _, n := range ring.Nodes {
-			c, d := connect(t, n, 0), newDocument(fmt.Sprint("doc", len(documents)))
-			harness.Must(t, c.Do(t.Context(), "JSON.SET", d.key, "$", d.text()).Err())
-			clients, documents = append(clients, c), append(documents, d)
-		}
-		for _, d := range documents {
-			for i, send := range []sender{plainly, inMulti, inScript} {
-				_, err := send(t.Context(), clients[i], d.edit())
-				harness.Must(t, err)
-				d.check(t, clients[(i+1)%len(clients)])
-			}
+// editDocuments makes every node save a new document, and edit all documents. It returns all documents.
+func editDocuments(t *testing.T, ring *harness.Ring, documents []*document) []*document {
+	var clients []*redis.Client
+	for _, n := range ring.Nodes {
+		c, d := connect(t, n, 0), newDocument(fmt.Sprint("doc", len(documents)))
+		harness.Must(t, c.Do(t.Context(), "JSON.SET", d.key, "$", d.text()).Err())
+		clients, documents = append(clients, c), append(documents, d)
+	}
+	for _, d := range documents {
+		for i, send := range []sender{plainly, inMulti, inScript} {
+			_, err := send(t.Context(), clients[i], d.edit())
+			harness.Must(t, err)
+			d.check(t, clients[(i+1)%len(clients)])
 		}
 	}
-	stage()
-	for i, n := range ring.Nodes {
-		n.Stop()
-		n.Upgrade()
-		awaitWhole(t, ring)
-		checkSwitch(t, ring, i == len(ring.Nodes)-1)
-		stage()
-	}
+	return documents
 }

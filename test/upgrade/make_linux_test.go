@@ -199,7 +199,7 @@ func runAndEnd(t *testing.T, e ending) (dir string) {
 	ctx, r := t.Context(), release09()
 	flags := append(r.clusterFlags(), "--transfer.rate", "64kb") // the hints outlast the return of the third node
 	if e == held {
-		flags = append(flags, "--upgrade.finish", "manual")
+		flags = append(flags, holdFlag)
 	}
 	ring := harness.StartRing(t, 3, harness.Options{Binary: r.binary(t), Durability: "always", Flags: flags})
 	first := ring.Nodes[0]
@@ -222,7 +222,7 @@ func runAndEnd(t *testing.T, e ending) (dir string) {
 	for _, a := range data.Accounts {
 		harness.Must(t, a.transfer(ctx, c, inMulti))
 	}
-	stopAll(ring) // the rows move into tables
+	stopAll(ring.Nodes) // the rows move into tables
 	ring.Revive()
 	ring.Nodes[2].Stop()
 	c = connect(t, first, 0)
@@ -234,7 +234,7 @@ func runAndEnd(t *testing.T, e ending) (dir string) {
 	case stopped:
 		wantReply(t, first, "+OK", "CONFIG", "SET", "plain-transactions", "yes")
 	}
-	stopAll(ring)
+	stopAll(ring.Nodes)
 	dir = t.TempDir()
 	for i, n := range ring.Nodes {
 		harness.Must(t, os.CopyFS(nodeDir(dir, i), os.DirFS(n.Dir)))

@@ -4,10 +4,7 @@ package upgrade
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/backup"
@@ -29,15 +26,10 @@ func manifests() []manifest {
 
 func (m manifest) archive() string { return fmt.Sprint("backup", m.version) }
 
-// runTool runs a command of rondo that names no node.
-func runTool(t *testing.T, binary string, args ...string) error {
-	out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput()
-	return harness.Unless(err == nil, "%s %s: %v\n%s", binary, strings.Join(args, " "), err, out)
-}
-
 func TestOldBackups(t *testing.T) {
+	t.Parallel()
 	for _, m := range manifests() {
-		if testing.Short() && m.release != release03() {
+		if testing.Short() && m.release != release03() && m.release != release09() {
 			continue
 		}
 		t.Run(m.archive(), func(t *testing.T) {
@@ -49,7 +41,7 @@ func TestOldBackups(t *testing.T) {
 			if found.Version != m.version {
 				t.Fatalf("the manifest has version %d", found.Version)
 			}
-			harness.Must(t, runTool(t, os.Getenv("RONDO_BIN"), "restore", from, "--dir", to))
+			harness.Must(t, runTool(t, thisBuild(), "restore", from, "--dir", to))
 			reopen(t, to)
 		})
 	}
@@ -68,8 +60,12 @@ func roundPath(dir string, round int) string {
 
 func TestOldRange(t *testing.T) {
 	skipIfShort(t)
+	t.Parallel()
 	for _, r := range rangeReleases() {
-		t.Run(r.commit, func(t *testing.T) { restoreRounds(t, unpack(t, r.repository())) })
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			restoreRounds(t, unpack(t, r.repository()))
+		})
 	}
 }
 
@@ -77,7 +73,7 @@ func TestOldRange(t *testing.T) {
 func restoreRounds(t *testing.T, dir string) {
 	ctx := t.Context()
 	repository := filepath.Join(dir, "repository")
-	harness.Must(t, runTool(t, os.Getenv("RONDO_BIN"), "backup", "verify", repository))
+	harness.Must(t, runTool(t, thisBuild(), "backup", "verify", repository))
 	ring := harness.StartRing(t, 3, harness.Options{Flags: append(patient(), "--backup.to", repository)})
 	for round := range rangeRounds {
 		data := loadContents(t, roundPath(dir, round))

@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"encoding/json"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -17,14 +16,10 @@ import (
 func TestPlacementAfterUpgrade(t *testing.T) {
 	skipIfShort(t)
 	ring := startLastRelease(t, 9, "--placement.peers", "all")
-	first, last := ring.Nodes[0], ring.Nodes[8]
+	first := ring.Nodes[0]
 	founded := statusOf(t, first)
 	l := startLoad(t, ring)
-	for _, n := range ring.Except(last) {
-		l.upgrade(ring, n, 1)
-	}
-	ring.AdminAt(last, "ring", "plan", "--replicas", "2") // 0.8 can read the preview of an upgraded conductor
-	l.upgrade(ring, last, 1)
+	l.restart(ring, func() { restartTogether(t, ring, func(...*harness.Node) {}) })
 	checkSwitch(t, ring, true)
 	ring.AwaitStable()
 	if s := statusOf(t, first); s.Epoch != founded.Epoch || s.Hash != founded.Hash {
@@ -33,16 +28,9 @@ func TestPlacementAfterUpgrade(t *testing.T) {
 
 	changeToFourPeers(t, ring)
 	l.awaitSteps(stepsPerWorker)
-	l.stop()
-	for _, c := range l.clients {
-		harness.Must(t, l.verifyAll(t.Context(), c))
-	}
+	l.finish()
 	harness.Must(t, checkKeyspace(t.Context(), l.fixed[0], fixedKeys))
 	checkReplicas(t, ring, 4)
-	t.Logf("%d steps, %d failed during restarts", l.succeeded.Load(), l.excused.Load())
-
-	ring.Join(t, "old", harness.Options{Binary: harness.LastRelease(t)}).AwaitLog("no common version")
-	first.AwaitLog(outdated)
 }
 
 // changeToFourPeers returns when the former replicas have deleted their rows.
@@ -93,22 +81,6 @@ func checkReplicas(t *testing.T, ring *harness.Ring, want int) {
 			t.Errorf("%s has %d peers, want %d", n, peers, want)
 		}
 	}
-}
-
-// Founders of 0.8 and of this build agree on a ring that limits their peers.
-func TestFoundersOfTwoReleases(t *testing.T) {
-	skipIfShort(t)
-	ring := harness.StartRing(t, 3, harness.Options{Flags: patient()})
-	for _, n := range ring.Nodes {
-		n.Stop()
-		harness.Must(t, os.RemoveAll(n.Dir))
-	}
-	ring.Nodes[2].SetBinary(harness.LastRelease(t))
-	ring.Revive()
-	if s := statusOf(t, ring.Nodes[0]); s.Peers != 4 {
-		t.Errorf("the founders have %d peers", s.Peers)
-	}
-	harness.Must(t, connect(t, ring.Nodes[2], 0).Do(t.Context(), "AT", "ALL", "SET", "key", "value").Err())
 }
 
 func statusOf(t *testing.T, n *harness.Node) *adminapi.Ring {

@@ -3,38 +3,29 @@
 package upgrade
 
 import (
-	"strings"
 	"testing"
-
-	"github.com/rondokv/rondo/test/harness"
 )
 
-// Commands that change the whole ring work while most nodes are old, and each node keeps the changes through its upgrade.
-func TestSettingsAndUsersDuringUpgrade(t *testing.T) {
-	skipIfShort(t)
+// A cluster keeps its settings, users and large documents. It starts although it has stored a setting that this build lacks.
+func TestSettingsSurviveUpgrade(t *testing.T) {
+	t.Parallel()
 	ring := startLastRelease(t, 3)
-	for i, n := range ring.Nodes {
-		n.Stop()
-		n.Upgrade()
-		if i == 0 {
-			ring.AwaitWhole(t, n)
-			for _, each := range ring.Nodes {
-				wantReply(t, each, "+OK", "CONFIG", "SET", "maxmemory", "3gb")
-				wantReply(t, each, "+OK", "ACL", "SETUSER", "app", "on", ">secret")
-			}
-			wantReply(t, n, "+OK", "CONFIG", "SET", "keyspaces", "[{prefix: a, level: ALL}]")
-		}
+	first := ring.Nodes[0]
+	documents := editDocuments(t, ring, nil)
+	wantReply(t, first, "+OK", "CONFIG", "SET", "maxmemory", "3gb", "plain-transactions", "yes")
+	wantReply(t, first, "+OK", "CONFIG", "SET", "keyspaces", "[{prefix: a, level: ALL}]")
+	wantReply(t, first, "+OK", "ACL", "SETUSER", "app", "on", ">secret", "+@all", "~*", "rate=1000")
+	stopAll(ring.Nodes)
+	startWith("", ring.Nodes...)
+	awaitWhole(t, ring)
+	for _, n := range ring.Nodes {
+		n.AwaitLog("the setting plain-transactions is gone")
 		wantReply(t, n, "3221225472", "CONFIG", "GET", "maxmemory")
+		wantReply(t, n, "ALL", "CONFIG", "GET", "keyspaces")
 		wantReply(t, n, "+OK", "AUTH", "app", "secret")
+		wantReply(t, n, "rate=1000", "ACL", "LIST")
 	}
-	ring.AwaitWhole(t, ring.Nodes[0])
-	wantReply(t, ring.Nodes[0], "+OK", "CONFIG", "SET", "keyspaces", "[{prefix: a, level: ONE}]")
-}
-
-// wantReply expects a text in the reply to a command.
-func wantReply(t *testing.T, n *harness.Node, text string, command ...string) {
-	t.Helper()
-	if got := harness.Dial(t, n.Forward).Do(command...); !strings.Contains(got, text) {
-		t.Fatalf("%q = %q; want %q", command, got, text)
-	}
+	wantReply(t, first, "+OK", "CONFIG", "SET", "keyspaces", "[{prefix: a, level: ONE}]")
+	wantReply(t, first, "+OK", "CONFIG", "UNSET", "plain-transactions")
+	editDocuments(t, ring, documents)
 }

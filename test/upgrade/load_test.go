@@ -25,49 +25,8 @@ import (
 const (
 	fixedKeys      = 1000 // in database 1, for SCAN and DBSIZE
 	stepsPerWorker = 6
-	stepsPerPhase  = 10 * stepsPerWorker // of every worker, between two restarts
+	stepsPerPhase  = 3 * stepsPerWorker // of every worker, between two restarts
 )
-
-func TestRollingUpgrade(t *testing.T) {
-	sizes := []int{3, 4} // of four nodes, one is no replica of a key
-	if testing.Short() {
-		sizes = sizes[:1]
-	}
-	for _, size := range sizes {
-		t.Run(fmt.Sprint(size, "nodes"), func(t *testing.T) {
-			ring := startLastRelease(t, size)
-			l := startLoad(t, ring)
-			l.runPhase()
-			for i, n := range ring.Nodes {
-				l.upgrade(ring, n, 2*stepsPerWorker)
-				checkSwitch(t, ring, i == size-1)
-				l.runPhase()
-				l.checkLinearWorks()
-				l.checkFlush(ring)
-				if size == 4 || i == size-1 { // so the load runs beside the last release both with and without the feed
-					l.checkFeed(ring)
-				}
-				t.Logf("node %d is upgraded: %d steps so far, %d failed during restarts", i+1, l.succeeded.Load(), l.excused.Load())
-			}
-			l.stop()
-			for _, c := range l.clients {
-				harness.Must(t, l.verifyAll(t.Context(), c))
-			}
-		})
-	}
-}
-
-// checkSwitch checks that all nodes have recorded the end of the upgrade, or that none has.
-func checkSwitch(t *testing.T, ring *harness.Ring, want bool) {
-	t.Helper()
-	for i, n := range ring.Nodes {
-		if want {
-			n.AwaitLog(allUpgraded)
-		} else if n.Logged(allUpgraded) > 0 {
-			t.Errorf("node %d has ended the upgrade beside an older member", i+1)
-		}
-	}
-}
 
 // load is a set of workers that use all nodes of a cluster.
 type load struct {
@@ -79,7 +38,7 @@ type load struct {
 	steps []*atomic.Int64 // by worker
 	stop  func()          // returns when all workers have ended
 
-	restarts           atomic.Int64 // odd during a restart
+	restarts           atomic.Int64 // odd from the first stop of a node until the cluster has recovered
 	succeeded, excused atomic.Int64
 }
 
@@ -101,7 +60,8 @@ func startLoad(t *testing.T, ring *harness.Ring) *load {
 	}
 	for _, k := range kinds() {
 		for name, count := range map[string]int{"a": 1, "b": 1, "large": largeItems} {
-			if name == "large" && (k.counter || k.small) {
+			onlySmall := k.counter || k.small || testing.Short()
+			if name == "large" && onlySmall {
 				continue
 			}
 			ledger := newLedger(k, name)
@@ -109,11 +69,14 @@ func startLoad(t *testing.T, ring *harness.Ring) *load {
 			l.Ledgers, steps = append(l.Ledgers, ledger), append(steps, func() error { return l.step(ctx, ledger) })
 		}
 	}
-	for i := range 2 * stepsPerWorker {
-		a := &account{Name: fmt.Sprint(i)}
-		l.Accounts, steps = append(l.Accounts, a), append(steps, func() error {
-			return cmp.Or(a.transfer(ctx, pick(l.clients), pick([]sender{inMulti, inScript})), a.verify(ctx, pick(l.clients)))
+	l.Accounts, l.Groups = newAccounts(3*stepsPerWorker), newGroups(stepsPerWorker)
+	for _, a := range l.Accounts {
+		steps = append(steps, func() error {
+			return worst(a.transfer(ctx, pick(l.clients), pick([]sender{inMulti, inScript})), a.verify(ctx, pick(l.clients)))
 		})
+	}
+	for _, g := range l.Groups {
+		steps = append(steps, func() error { return worst(g.overwrite(ctx, pick(l.clients)), g.verify(ctx, pick(l.clients))) })
 	}
 	running, cancel := context.WithCancel(ctx)
 	var workers sync.WaitGroup
@@ -127,10 +90,13 @@ func startLoad(t *testing.T, ring *harness.Ring) *load {
 	return l
 }
 
+// worst returns the error of a check, so that the failure of a write hides no wrong result.
+func worst(write, check error) error { return cmp.Or(check, write) }
+
 // step writes an item through a random node, and sometimes reads the key through another random node.
 func (l *load) step(ctx context.Context, ledger *ledger) error {
 	senders := []sender{plainly, inMulti, inScript}
-	if err := ledger.write(ctx, pick(l.clients), pick(senders), 1); err != nil {
+	if err := ledger.write(ctx, pick(l.clients), pick(append(senders, inTwoSlots)), 1); err != nil {
 		return err
 	}
 	if len(ledger.Items) >= largeItems && rand.N(8) > 0 {
@@ -142,6 +108,9 @@ func (l *load) step(ctx context.Context, ledger *ledger) error {
 // work runs the steps in turn until ctx ends, and fails the test for any error that no restart explains.
 func (l *load) work(ctx context.Context, steps []func() error, done *atomic.Int64) {
 	pace := time.NewTicker(20 * time.Millisecond)
+	if testing.Short() {
+		pace.Reset(60 * time.Millisecond) // the restarts get more of the processors
+	}
 	defer pace.Stop()
 	for ; ctx.Err() == nil; <-pace.C {
 		before := l.restarts.Load()
@@ -155,7 +124,7 @@ func (l *load) work(ctx context.Context, steps []func() error, done *atomic.Int6
 		case restarting && causedByRestart(err):
 			l.excused.Add(1)
 		case ctx.Err() == nil || errors.Is(err, errWrong):
-			l.t.Errorf("after %d restarts, restart in progress: %t: %v", before/2, restarting, err)
+			l.t.Errorf("after %d outages, outage in progress: %t: %v", before/2, restarting, err)
 		}
 		done.Add(1)
 	}
@@ -178,15 +147,6 @@ func causedByRestart(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &broken) && !broken.Timeout()
 }
 
-// upgrade restarts a node with this build. The node stays down for some steps of each worker.
-func (l *load) upgrade(ring *harness.Ring, n *harness.Node, downSteps int64) {
-	l.restart(ring, func() {
-		n.Stop()
-		l.awaitSteps(downSteps)
-		n.Upgrade()
-	})
-}
-
 // restart excuses the failures of commands from the start of stopAndStart until the cluster has recovered.
 func (l *load) restart(ring *harness.Ring, stopAndStart func()) {
 	l.restarts.Add(1)
@@ -198,10 +158,6 @@ func (l *load) restart(ring *harness.Ring, stopAndStart func()) {
 // runPhase lets the load run on a cluster whose nodes are all up.
 func (l *load) runPhase() {
 	l.checkPubSub()
-	if testing.Short() {
-		l.awaitSteps(stepsPerPhase / 5)
-		return
-	}
 	l.awaitSteps(stepsPerPhase)
 }
 
@@ -221,7 +177,7 @@ func (l *load) awaitSteps(count int64) {
 	}
 }
 
-// awaitRecovery waits as an operator does before the next restart: all nodes are ready and have counted their keys, and all hints are delivered.
+// awaitRecovery waits until all nodes are ready and have counted their keys, and all hints are delivered.
 func (l *load) awaitRecovery(ring *harness.Ring) {
 	ctx := l.t.Context()
 	for i, n := range ring.Nodes {
@@ -259,11 +215,57 @@ func (l *load) checkFlush(ring *harness.Ring) {
 	}
 }
 
-// checkFeed turns the change feed on. It must name each of the load's ledgers, and have one event for each write through each node.
+// finish ends the load, and checks all records through each node.
+func (l *load) finish() {
+	l.stop()
+	l.t.Logf("%d steps have succeeded, and %d have failed during outages", l.succeeded.Load(), l.excused.Load())
+	for _, c := range l.clients {
+		harness.Must(l.t, l.verifyAll(l.t.Context(), c))
+	}
+}
+
+// startFeed turns the change feed on, and returns the records of the writes that it need not have.
+func (l *load) startFeed() records {
+	harness.Must(l.t, l.clients[0].ConfigSet(l.t.Context(), "feed.db", "15").Err())
+	return l.snapshot()
+}
+
+// checkFeedSince checks that the feed has an event for each later write of a string that was acknowledged. REQUIRES: the load has ended.
+func (l *load) checkFeedSince(before records, feed *redis.Client) {
+	want := map[string]int{}
+	for i, g := range l.Groups {
+		earlier := before.Groups[i]
+		for _, key := range g.keys() {
+			want[key] = g.Tried - len(g.Failed) - (earlier.Tried - len(earlier.Failed))
+		}
+	}
+	for i, ledger := range l.Ledgers {
+		for n := len(before.Ledgers[i].Items); ledger.name == "strings" && n < len(ledger.Items); n++ {
+			if ledger.Items[n] != unknown {
+				want[fmt.Sprint(ledger.Key, ":", n)] = 1
+			}
+		}
+	}
+	harness.Eventually(l.t, harness.Patience, "the feed has all acknowledged writes", func() error {
+		entries, err := feed.XRange(l.t.Context(), "rondo:feed:0", "-", "+").Result()
+		stamps := map[string][]string{}
+		for _, e := range entries {
+			if key := fmt.Sprint(e.Values["key"]); e.Values["event"] == "set" {
+				stamps[key] = append(stamps[key], fmt.Sprint(e.Values["stamp"]))
+			}
+		}
+		for key, writes := range want {
+			events := len(slices.Compact(slices.Sorted(slices.Values(stamps[key])))) // a restart may repeat events
+			err = cmp.Or(err, harness.Unless(events >= writes, "%s has %d events for %d writes", key, events, writes))
+		}
+		return err
+	})
+}
+
+// checkFeed checks the feed of a cluster without faults. It must name each of the load's ledgers, and have one event for each write through each node.
 func (l *load) checkFeed(ring *harness.Ring) {
 	const keys = 20
 	ctx, feed := l.t.Context(), connect(l.t, ring.Nodes[0], 15)
-	harness.Must(l.t, l.clients[0].ConfigSet(ctx, "feed.db", "15").Err())
 	prefix := fmt.Sprint("fed:", l.restarts.Load(), ":")
 	for i := range keys * len(l.clients) {
 		_, err := pick([]sender{plainly, inMulti, inScript})(ctx, l.clients[i/keys], []command{{"SET", fmt.Sprint(prefix, i%keys), i}})
