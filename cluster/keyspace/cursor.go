@@ -1,10 +1,6 @@
 package keyspace
 
-import (
-	"math"
-
-	"github.com/rondokv/rondo/datatype/object"
-)
+import "github.com/rondokv/rondo/datatype/object"
 
 // A scan's position is slot << 38 | key hash. Lua and JSON keep only 14 digits of a number, so a client gets a short cursor, without the
 // last bits of the hash. The cursor of a broader scan has a flag above the slot, and its breadth in place of 8 more bits:
@@ -23,7 +19,7 @@ func ShortCursor(cursor uint64) uint64 {
 	return (cursor&broadCursor|position)>>cutBits | uint64(b)
 }
 
-// LongCursor undoes ShortCursor. A number that is no short cursor ends the scan.
+// LongCursor undoes ShortCursor. A number that is no short cursor begins the scan again, because a scan may repeat keys, but must not miss any.
 func LongCursor(short uint64) uint64 {
 	switch short / (broadCursor >> cutBits) {
 	case 0:
@@ -31,7 +27,7 @@ func LongCursor(short uint64) uint64 {
 	case 1:
 		return breadth(short & breadthMask).cursor(short << cutBits % broadCursor)
 	}
-	return math.MaxUint64
+	return 0
 }
 
 func splitCursor(cursor uint64) (position uint64, b breadth) {
