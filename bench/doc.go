@@ -11,8 +11,6 @@
 //     nodes together, at each level, beside a Redis primary with replicas, and
 //     from profiles of the nodes where the time went.
 //   - MeasureWorkloads does the same for the scripts, transactions and queues of applications, and counts messages and round trips.
-//   - MeasureYCSB gives several servers the core workloads of YCSB, in turns as Compare does, through go-redis at a constant rate;
-//     then Compare's commands on strings in the same way.
 //   - MeasureCache uses Rondo, Redis and memcached as a cache, and compares their hits and costs.
 //   - MeasureSteady sends GET and SET at fixed rates to servers whose data exceeds their memory, including the page cache.
 //   - MeasureUsers measures a light user's latency on a cluster, while another user runs a batch job.

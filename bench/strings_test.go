@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/rondokv/rondo/bench/load"
 	"github.com/rondokv/rondo/bench/raw"
 )
@@ -52,8 +50,6 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	app := redis.NewClient(&redis.Options{Addr: p.addr()})
-	t.Cleanup(func() { _ = app.Close() })
 	pool := load.NewPool(load.Options{ValueMax: largeSize})
 	for c, spoil := range map[Command]string{GetMiss: "SET %s 1", IncrNew: "SET %s 10", SetNXEx: "SET %s 1", Get10K: "SET %s 1", Expire: "DEL %s", Del: "DEL %s"} {
 		key := string(load.AppendKey(nil, o.row(c).space.prefix, newRequests(c, o.Options, pool).nextKey()))
@@ -63,10 +59,6 @@ func TestCellsRefuseOtherReplies(t *testing.T) {
 		res, err := client.Run(t.Context(), raw.Load{Requests: []raw.Requests{newRequests(c, o.Options, pool)}, Pipeline: 1, Count: 1})
 		if err != nil || !errors.Is(res.Check(), raw.ErrReplies) {
 			t.Errorf("%s after %q: %v, %v", c, spoil, err, res.Check())
-		}
-		w := stringWorker{client: app, command: c, space: o.row(c).space, values: newRequests(c, o.Options, pool).values}
-		if _, expected, _ := w.send(t.Context(), key); expected {
-			t.Errorf("%s after %q passes through go-redis", c, spoil)
 		}
 	}
 }

@@ -11,11 +11,10 @@ import (
 // Figures are the outcome of Measure. A section that was not measured is zero.
 type Figures struct {
 	Day      string              `json:"day"`
-	Machine  string              `json:"machine"` // empty in the files of release 0.4
+	Machine  string              `json:"machine"`
 	Time     time.Duration       `json:"time_ns"` // Options.Time
 	Section  Section             `json:"section,omitempty"`
 	Commit   string              `json:"commit,omitempty"`
-	YCSB     bench.YCSBReport    `json:"ycsb,omitzero"`
 	Commands bench.CompareReport `json:"commands,omitzero"`
 	Outage   bench.OutageReport  `json:"outage,omitzero"`
 	Clients  []ClientsRun        `json:"clients,omitempty"`
@@ -40,11 +39,10 @@ func (f Figures) Write(p Page) error {
 
 // blocks returns nothing if figures are missing.
 func (f Figures) blocks() []Block {
-	hasYCSB := len(f.YCSB.Servers) == 2 && len(f.YCSB.Cells) > 0
 	hasCommands, hasOutage := len(f.Commands.Servers) == 2, len(f.Outage.Run.Seconds) > 0
 	switch {
-	case f.Section == Full && hasYCSB && hasCommands && hasOutage:
-		return []Block{f.ycsbBlock(), f.commandsBlock(), f.outageBlock()}
+	case f.Section == Full && hasCommands && hasOutage:
+		return []Block{f.commandsBlock(), f.outageBlock()}
 	case f.Section == Commands && hasCommands:
 		return []Block{f.commandsBlock()}
 	case f.Section == Clients && len(f.Clients) > 0:

@@ -10,40 +10,20 @@ import (
 
 	"github.com/rondokv/rondo/bench"
 	"github.com/rondokv/rondo/bench/load"
-	"github.com/rondokv/rondo/bench/ycsb"
 )
 
 // fixed are figures as a measurement may give them.
 func fixed() Figures {
-	result := func(rate, cpu, ratio float64, count int64, curve ...time.Duration) bench.YCSBResult {
-		for i := range curve {
-			curve[i] *= time.Microsecond
-		}
-		return bench.YCSBResult{Median: bench.Sample{Throughput: rate, CPUPerOp: cpu}, CPURatio: bench.Ratio{Low: ratio, Median: ratio, High: ratio}, Count: count, Curve: curve}
-	}
 	command := func(c bench.Command, pipeline int, cpu, ratio float64) bench.CellReport {
 		return bench.CellReport{
 			Cell: bench.Cell{Command: c, Pipeline: pipeline}, Median: bench.Sample{CPUPerOp: cpu, Throughput: 1e6 / cpu},
 			CPURatio: bench.Ratio{Low: ratio, Median: ratio, High: ratio},
 		}
 	}
-	f := Figures{Day: "2026-01-02", Time: 12 * time.Minute, Commit: "abc"}
-	f.YCSB = bench.YCSBReport{
-		Machine: "a machine", Options: bench.DefaultYCSBOptions(),
-		Servers: []bench.YCSBServer{{Name: "redis", Version: "7.0.15"}, {Name: "rondo", Version: "1.2.3"}},
-		Cells: []bench.YCSBCell{
-			{Workload: "A", Does: "updates", Choice: ycsb.Zipfian, Rate: 5000, Results: []bench.YCSBResult{
-				result(4990, 20, 1, 100_000, 100, 200, 1000, 2000, 10_000), result(4980, 42.5, 2.125, 100_000, 200, 400, 2000, 4000, 50_000),
-			}},
-			{Workload: "E", Does: "scans", Choice: ycsb.Zipfian, Rate: 100, Results: []bench.YCSBResult{
-				result(100, 1000, 1, 2000, 1000, 2000, 3000, 4000, 5000), result(99, 1500, 1.5, 2000, 1000, 2000, 3000, 4000, 5000),
-			}},
-		},
-	}
-	f.YCSB.Strings = []bench.YCSBCell{{Workload: "SET_EX", Choice: ycsb.Uniform, Rate: 200, Results: f.YCSB.Cells[1].Results}}
-	f.Commands = bench.CompareReport{Setup: "4 rounds", Servers: []bench.ServerReport{
-		{Name: "redis", Cells: []bench.CellReport{command(bench.Get, 1, 8, 1), command(bench.Get, 16, 2, 1)}},
-		{Name: "rondo", Cells: []bench.CellReport{command(bench.Get, 1, 10, 1.25), command(bench.Get, 16, 1.6, 0.8)}},
+	f := Figures{Day: "2026-01-02", Machine: "a machine", Time: 12 * time.Minute, Commit: "abc"}
+	f.Commands = bench.CompareReport{Machine: "a machine", Setup: "4 rounds", Servers: []bench.ServerReport{
+		{Name: "redis", Version: "7.0.15", Cells: []bench.CellReport{command(bench.Get, 1, 8, 1), command(bench.Get, 16, 2, 1)}},
+		{Name: "rondo", Version: "1.2.3", Cells: []bench.CellReport{command(bench.Get, 1, 10, 1.25), command(bench.Get, 16, 1.6, 0.8)}},
 	}}
 	f.Outage = bench.OutageReport{Options: bench.DefaultOutageOptions(), Run: load.Report{
 		All: load.Latency{Count: 5990, Max: 1500 * time.Millisecond}, Errors: map[string]int64{"TIMEOUT": 7, "connection refused": 3},
@@ -54,7 +34,7 @@ func fixed() Figures {
 	return f
 }
 
-func written(t *testing.T, f Figures) (page, latency, death string) {
+func written(t *testing.T, f Figures) (page, death string) {
 	t.Helper()
 	dir := t.TempDir()
 	p, err := NewPage(filepath.Join(dir, "figures.md"))
@@ -64,28 +44,24 @@ func written(t *testing.T, f Figures) (page, latency, death string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var texts [3]string
-	for i, name := range []string{"figures.md", "figures/latency.svg", "figures/node-death.svg"} {
+	var texts [2]string
+	for i, name := range []string{"figures.md", "figures/node-death.svg"} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
 		texts[i] = string(b)
 	}
-	return texts[0], texts[1], texts[2]
+	return texts[0], texts[1]
 }
 
 func TestPage(t *testing.T) {
-	page, latency, death := written(t, fixed())
+	page, death := written(t, fixed())
 	for _, want := range []string{
 		"| 6000 | 10 (TIMEOUT 7, connection refused 3) | 1500 | 100 |\n",
 		"2026-01-02: a machine; Rondo 1.2.3 (commit abc), Redis 7.0.15",
-		"| A | zipfian | 5000 | 42.5, 20.0 | 2.12x (2.12-2.12) | 0.200, 0.100 | 2.00, 1.00 | 4.00, 2.00 |\n",
-		"| E | zipfian | 100 | 1500, 1000 | 1.50x (1.50-1.50) | 1.00, 1.00 | 3.00, 3.00 | -, - |\n", // 2 of 2000 say little about p99.9
 		"| GET | 100, 125 | 1.25x (1.25-1.25) | 625, 500 | 0.80x (0.80-0.80) |\n",
-		"| SET_EX | uniform | 200 | 1500, 1000 | 1.50x",
-		"- rondo, workload SET_EX, uniform: it answered 99 requests a second.",
-		"](figures/latency.svg)", "](figures/node-death.svg)",
+		"](figures/node-death.svg)",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)
@@ -94,11 +70,6 @@ func TestPage(t *testing.T) {
 	if strings.Contains(page, "short run") || strings.Contains(page, "\n\n\n") {
 		t.Errorf("the page has holes:\n%s", page)
 	}
-	for _, want := range []string{"A (updates)", "E (scans)", ">p99.99<", ">rondo<"} {
-		if !strings.Contains(latency, want) {
-			t.Errorf("the picture of latencies lacks %q", want)
-		}
-	}
 	for _, want := range []string{">killed<", ">started again<", ">failed<", ">slowest<"} {
 		if !strings.Contains(death, want) {
 			t.Errorf("the picture of a node's death lacks %q", want)
@@ -106,21 +77,11 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// TestFlaws: a server that did not keep up is named, and a short run is called one.
-func TestFlaws(t *testing.T) {
+func TestShortRunIsCalledOne(t *testing.T) {
 	f := fixed()
-	if got := f.flaws(f.YCSB.Cells); got != "Both servers kept up.\n" {
-		t.Errorf("flaws of a good run: %s", got)
-	}
-	r := &f.YCSB.Cells[0].Results[1]
-	r.Median.Throughput, r.Unsent, r.Misses, r.Errors = 4000, 5, 2, map[string]int64{"timeout": 3}
 	f.Time = 30 * time.Second
-	page, _, _ := written(t, f)
-	if !strings.Contains(page, "short run") {
+	if page, _ := written(t, f); !strings.Contains(page, "short run") {
 		t.Error("the page does not say that the run was short")
-	}
-	if want := "- rondo, workload A, zipfian: it answered 4000 requests a second; 3 of 100003 requests failed; 2 records were not found; 5 requests were due and never sent.\n"; !strings.Contains(page, want) || strings.Contains(page, "Both servers kept up") {
-		t.Errorf("the page does not say that a server did not keep up:\n%s", page)
 	}
 }
 
@@ -206,7 +167,7 @@ func TestKeys(t *testing.T) {
 }
 
 func TestTurn(t *testing.T) {
-	if got := turn(12*time.Minute, ycsbPart, 22); got != 3410*time.Millisecond {
+	if got := turn(12*time.Minute, commandsPart, 36); got != 4000*time.Millisecond {
 		t.Errorf("a turn of the full form takes %s", got)
 	}
 	if got := turn(time.Second, commandsPart, 36); got != 50*time.Millisecond {

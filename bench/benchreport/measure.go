@@ -16,7 +16,7 @@ type Section string
 
 // The sections.
 const (
-	Full      Section = ""         // YCSB, strings at a fixed rate, all default commands, and a node's death
+	Full      Section = ""         // all default commands, and a node's death
 	Commands  Section = "commands" // a few commands of each kind, on a standalone node
 	Clients   Section = "clients"  // a cluster with more and more clients
 	NodeDeath Section = "node-death"
@@ -37,12 +37,8 @@ type Options struct {
 // rounds is how often a server has its turn in each cell.
 const rounds = 4
 
-// What the parts of Full take of Options.Time. The rest, a twelfth, is for the node's death.
-const (
-	ycsbPart     = 5.0 / 12
-	stringsPart  = 2.0 / 12
-	commandsPart = 4.0 / 12
-)
+// commandsPart is the part of Options.Time that the commands of Full take. The rest is for the node's death.
+const commandsPart = 4.0 / 5
 
 // The bounds of the run in which a node dies: it takes seconds to be missed, and is not worth more than two minutes.
 const (
@@ -69,28 +65,18 @@ func Measure(ctx context.Context, o Options) (f Figures, err error) {
 }
 
 func (o Options) measureFull(ctx context.Context, f *Figures) (err error) {
-	servers := o.servers()
 	say := func(step int, what string, turns time.Duration) {
-		o.logf("%d of 3: %s, %s of load", step, what, turns.Round(time.Second))
-	}
-
-	y := bench.DefaultYCSBOptions()
-	y.Servers, y.Rounds, y.Progress, y.TempDir = servers, rounds, o.Progress, o.TempDir
-	y.Duration = turn(o.Time, ycsbPart, y.Cells()*len(servers))
-	y.Keys, y.StringDuration = keys(o.Time), turn(o.Time, stringsPart, y.StringCells()*len(servers))
-	say(1, "YCSB and strings at a fixed rate", time.Duration(float64(o.Time)*(ycsbPart+stringsPart)))
-	if f.YCSB, err = bench.MeasureYCSB(ctx, y); err != nil {
-		return err
+		o.logf("%d of 2: %s, %s of load", step, what, turns.Round(time.Second))
 	}
 
 	c := o.commands(bench.DefaultCells(), commandsPart)
-	say(2, "commands", c.Duration*time.Duration(len(c.Cells)*len(servers)*rounds))
+	say(1, "commands", c.Duration*time.Duration(len(c.Cells)*len(c.Servers)*rounds))
 	if f.Commands, err = bench.Compare(ctx, c, io.Discard); err != nil {
 		return err
 	}
 
-	d := o.outage(o.Time / 12)
-	say(3, "a node dies", d.Duration)
+	d := o.outage(o.Time / 5)
+	say(2, "a node dies", d.Duration)
 	f.Outage, err = bench.MeasureOutage(ctx, d)
 	return err
 }

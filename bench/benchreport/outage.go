@@ -1,7 +1,6 @@
 package benchreport
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -26,7 +25,7 @@ func (f Figures) outageBlock() Block {
 	setup := fmt.Sprintf("%d nodes, %d keys, %.0f requests a second", o.Nodes, o.Keys, o.Rate)
 	return Block{
 		Name: string(NodeDeath), Title: "A node is killed and restarted", Draw: f.drawDeath,
-		Text: heading{f.Day, cmp.Or(f.Machine, f.YCSB.Machine), "Rondo " + Version(f.Outage.Version, f.Commit), setup}.String() + t.String(),
+		Text: heading{f.Day, f.Machine, "Rondo " + Version(f.Outage.Version, f.Commit), setup}.String() + t.String(),
 	}
 }
 

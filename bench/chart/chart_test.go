@@ -45,17 +45,17 @@ func TestOverTime(t *testing.T) {
 	}
 }
 
-// TestPercentiles: each nine takes as much room as the one before, and so does each power of ten of the latency.
-func TestPercentiles(t *testing.T) {
+// Each power of ten takes the same space on a logarithmic axis, and 0 lies at its bottom.
+func TestLogarithmicPanel(t *testing.T) {
 	got := draw(t, func(w io.Writer) error {
-		return Percentiles(w, "", []float64{90, 99, 99.9}, []Panel{{Title: "A, ms", Log: true, Curves: []Curve{
+		return OverTime(w, "", time.Second, []Panel{{Title: "A, ms", Log: true, Curves: []Curve{
 			{Name: "redis", Values: []float64{0.1, 1, 10}}, {Name: "rondo", Values: []float64{1, 1, 0}},
 		}}})
 	})
 	for _, want := range []string{
 		`d="M60.0 140.0L400.0 83.0L740.0 26.0"`,
 		`d="M60.0 83.0L400.0 83.0L740.0 140.0"`,
-		`>redis</text>`, `>rondo</text>`, `>p99.9</text>`,
+		`>redis</text>`, `>rondo</text>`,
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %s in\n%s", want, got)
@@ -97,12 +97,12 @@ func TestGap(t *testing.T) {
 
 func TestEmpty(t *testing.T) {
 	draw(t, func(w io.Writer) error { return OverTime(w, "", time.Second, nil) })
-	draw(t, func(w io.Writer) error { return Percentiles(w, "", nil, nil) })
+	draw(t, func(w io.Writer) error { return OverSizes(w, "", Sizes{}, nil) })
 	draw(t, func(w io.Writer) error {
 		return OverTime(w, "", time.Second, []Panel{{Title: "one", Curves: curve(1)}})
 	})
 	draw(t, func(w io.Writer) error {
-		return Percentiles(w, "", []float64{50}, []Panel{{Log: true, Curves: curve(0)}})
+		return OverSizes(w, "", Sizes{Values: []int{50}}, []Panel{{Log: true, Curves: curve(0)}})
 	})
 }
 

@@ -1,3 +1,3 @@
 // Package chart draws curves as SVG, for pages of documentation: panels below each other, each with an axis of its own, over
-// one horizontal axis of time (OverTime), sizes (OverSizes) or percentiles (Percentiles). Bars draws groups of bars.
+// one horizontal axis of time (OverTime) or sizes (OverSizes). Bars draws groups of bars.
 package chart

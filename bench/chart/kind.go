@@ -34,23 +34,6 @@ func OverTime(w io.Writer, title string, step time.Duration, panels []Panel, mar
 	return p.write(w)
 }
 
-// Percentiles draws panels whose values belong to the percentiles, which rise and lie below 100. Each further nine takes as much room
-// as the one before, so that the few slowest operations are seen as well as the rest.
-func Percentiles(w io.Writer, title string, percentiles []float64, panels []Panel) error {
-	p := picture{title: title, unit: "Percentile", panels: panels}
-	if len(percentiles) == 0 {
-		return p.write(w)
-	}
-	nines := func(v float64) float64 { return -math.Log10(1 - v/100) }
-	first, last := nines(percentiles[0]), nines(percentiles[len(percentiles)-1])
-	for _, v := range percentiles {
-		at := (nines(v) - first) / max(last-first, 1)
-		p.at = append(p.at, at)
-		p.ticks = append(p.ticks, tick{at, "p" + strconv.FormatFloat(v, 'f', -1, 64)})
-	}
-	return p.write(w)
-}
-
 // Sizes is a logarithmic horizontal axis, such as the number of clients.
 type Sizes struct {
 	Unit   string

@@ -20,10 +20,9 @@ func newBenchReport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report",
 		Short: "Measure Rondo beside Redis and write a page about it, with pictures",
-		Long: `Measure Rondo beside redis-server with the workloads of YCSB and with single
-commands, and a cluster of three nodes while one node is killed. Write the tables
-into a page, and the charts into a directory of the same name beside it. The rest
-of the page is kept.
+		Long: `Measure Rondo beside redis-server with single commands, and a cluster of three
+nodes while one node is killed. Write the tables into a page, and the charts into a
+directory of the same name beside it. The rest of the page is kept.
 
 --section measures one table instead:
   commands    a few commands of each kind, on a standalone node

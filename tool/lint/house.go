@@ -17,7 +17,7 @@ func Rondo() Rules {
 		},
 		Top: []string{"docs", "go.mod", "go.sum", "Makefile", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "LICENSE"},
 		Pure: []string{
-			"deploy/controller/decide", "bench/ycsb", "bench/zipf", "node/reach", "node/sentinel/choice",
+			"deploy/controller/decide", "bench/zipf", "node/reach", "node/sentinel/choice",
 			"migrate/selection", "migrate/translate", "backup/archive", "backup/schedule",
 			"server/causal", "server/command/...", "server/feed", "server/rights", "resp/...",
 			"cluster/operation", "cluster/operation/home", "cluster/operation/multiread", "cluster/operation/recovery",
