@@ -98,7 +98,8 @@ func testCutOffNode(t *testing.T) {
 		self := o.ID
 		o.Ring = r
 		o.Peers = coretest.Peers(func(id object.NodeID) local.Peer {
-			return local.Peer{Alive: min(self, id) != 1 || !inWest(max(self, id)), CutOff: id == 1 && !inWest(self)}
+			linked := min(self, id) != 1 || !inWest(max(self, id))
+			return local.Peer{Alive: linked, CutOff: id == 1 && !inWest(self)}
 		})
 	})
 	key := keyWithPrimary(r, 1)

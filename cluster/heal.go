@@ -29,7 +29,7 @@ type healer struct {
 	view       *view.View
 	partitions partitionTable
 	store      ScrubStore
-	outbox     *outbox.Outbox // may be nil
+	outbox     *outbox.Outbox
 	log        *slog.Logger
 }
 

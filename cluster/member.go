@@ -75,6 +75,7 @@ func standalone(id object.NodeID, slotsPerPartition int) (*Member, error) {
 		Batch:            func([]request.Op) (request.Op, int) { return nil, 0 },
 		SyncTransactions: func() bool { return false },
 		HintBytes:        func() int64 { return math.MaxInt64 },
+		Usage:            func() Usage { return Usage{} },
 	}, nil
 }
 

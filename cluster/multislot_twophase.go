@@ -31,9 +31,6 @@ func newCoordinator(ctx context.Context, n *Node, core *local.Options) *multislo
 }
 
 func (n *Node) parseSpanning(body []byte) (home.Op, error) {
-	if n.parse == nil {
-		return nil, errNoPeers
-	}
 	op, err := n.parse(AnySlot, body)
 	if err != nil {
 		return nil, err

@@ -59,7 +59,8 @@ func (dp *dispatcher) begin(now timing.Time, r *request.Call) {
 		dp.UsesHome()
 	}
 	first := dp.choose(r)
-	if reads.Blind && r.From.Node == 0 && dp.Place.NeedsPermission(r) && (first != 0 || !dp.Place.TwoDecide()) {
+	blindAtMajority := reads.Blind && r.From.Node == 0 && dp.Place.NeedsPermission(r)
+	if blindAtMajority && (first != 0 || !dp.Place.TwoDecide()) {
 		r.Reroute(route.Locked)
 	}
 	relayed := dp.forwarder.relays(now, r, first)
@@ -126,8 +127,9 @@ func (dp *dispatcher) runPrimary(now timing.Time, r *request.Call, reads *object
 		return
 	}
 	pm.contested()
+	hasOtherPrimary := now < pm.primaryUntil && pm.primary != r.From.Node
 	switch {
-	case now < pm.primaryUntil && pm.primary != r.From.Node && (pm.decided || dp.Alive(pm.primary)):
+	case hasOtherPrimary && (pm.decided || dp.Alive(pm.primary)):
 		dp.forwarder.forward(now, r, pm.primary)
 	case now < pm.primaryUntil && pm.primary == r.From.Node && pm.decided:
 		dp.ops.Refuse(r, request.ErrMoved) // the node that forwarded it has become the primary since

@@ -20,7 +20,8 @@ type fastForward struct {
 
 func beginForward(f *FastPath, p *Partition, now timing.Time, r *request.Call, reads *object.ReadSet) bool {
 	en := &p.en
-	if r.StaysHere() || !isFit(en, en.Place.IDs[0]) || reads.Blind && !en.Place.TwoDecide() {
+	needsRegister := reads.Blind && !en.Place.TwoDecide()
+	if r.StaysHere() || !isFit(en, en.Place.IDs[0]) || needsRegister {
 		return false
 	}
 	fw := f.forwards.take()

@@ -257,7 +257,7 @@ func setLimit(r *request.Call, m *wire.Forward, en *local.Env) (untilLimit timin
 		m.Origin, m.Try = r.Repeat.Origin, r.Repeat.Try
 	case r.InRegister() || isBlindAtMajority(r, en):
 		m.Origin, m.Try.Born, ms = own, m.HLC, ms+int64(r.Slack/timing.Millisecond)
-	case r.InRegister() || o != nil && o.Pops():
+	case o != nil && o.Pops():
 		m.Origin, ms = own, ms/2+int64(r.Slack/timing.Millisecond)
 	}
 	m.Limit = m.HLC.Add(ms).EndOfMilli()

@@ -304,8 +304,9 @@ func (pm *permission) tick(now timing.Time) {
 // receive answers an owner that asks for permission.
 func (pm *permission) receive(now timing.Time, from object.NodeID, m *wire.Ask) {
 	pm.contested()
+	passedOver := !pm.Alive(from) || pm.PeerState(from).Sickness == sickness.Late
 	switch {
-	case pm.IsPrimary() && (!pm.Alive(from) || pm.PeerState(from).Sickness == sickness.Late) && pm.Place.Precedes(from),
+	case pm.IsPrimary() && passedOver && pm.Place.Precedes(from),
 		m.Epoch == uint64(pm.Place.Ring.Epoch()) && pm.keepsLead(from):
 		pm.answer(from, &m.Header, permissionRefused)
 	case pm.Asking() && pm.Place.Precedes(from) && pm.ops.Drained():

@@ -29,7 +29,8 @@ func (pl plain) read(now timing.Time, r *request.Call, reads *object.ReadSet, fr
 // write runs an operation that may write, at the primary or at a fallback.
 func (pl plain) write(now timing.Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
-	op.Blind, op.Flush, op.Gather.Stalls = reads.Blind, reads.Flush != 0, pl.permission.Stalls()
+	op.Blind, op.Flush = reads.Blind, reads.Flush != 0
+	op.Gather.Stalls = pl.permission.Stalls()
 	if err := pl.beginWrite(now, op); err != nil {
 		pl.dispatcher.Drop(now, op, err)
 	}

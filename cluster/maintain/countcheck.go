@@ -117,7 +117,9 @@ func (c *countChecker) checkNext(ctx context.Context, pace func(int)) {
 
 // awaitTier pauses after a failed read from a storage tier, until there is no outage. tier may be nil.
 func awaitTier(ctx context.Context, tier Tier) {
-	for down := true; down && ctx.Err() == nil; down = tier != nil && tier.Outage() != nil {
-		_ = stdx.Sleep(ctx, tierPause)
+	for stdx.Sleep(ctx, tierPause) == nil {
+		if tier == nil || tier.Outage() == nil {
+			return
+		}
 	}
 }

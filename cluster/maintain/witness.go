@@ -60,7 +60,7 @@ func (w witness) ask(id object.NodeID, span object.Span) error {
 		question := slices.Concat(binary.AppendUvarint(nil, uint64(len(span.Lo))), span.Lo, span.Hi)
 		next, err := w.o.Asks.Ask(id, ask.Readable, question, ask.Timeout)
 		switch {
-		case err != nil, len(next) == 0: // a node that does not know the question has no tier
+		case err != nil:
 			return err
 		case bytes.Compare(next, span.Lo) <= 0:
 			return ask.ErrMalformed

@@ -141,7 +141,8 @@ func (o *Outbox) section(r Reader) *Section {
 
 // Empty reports whether the node is known to hold no record, so that it may leave the cluster.
 func (o *Outbox) Empty() bool {
-	return o.Feed.empty() && (!o.archives.Load() || o.retired.Load() && o.Archive.empty())
+	archived := !o.archives.Load() || o.retired.Load() && o.Archive.empty()
+	return archived && o.Feed.empty()
 }
 
 var errQuestion = errors.New("outbox: a question or an answer is malformed")

@@ -51,7 +51,9 @@ func (r Rows) Flushed() (dbs object.DBSet) {
 // RowsWrite returns the write that stores a client's rows for the archive. It needs no wire.Record, so a replica archives the write even
 // if the primary does not.
 func RowsWrite(m *wire.Write) object.Write {
-	id, owner, cut, parts := ID{m.Last, m.Stamp.Node}, m.Stamp.Node, m.Last, uint16(0)
+	id := ID{m.Last, m.Stamp.Node}
+	owner, cut := m.Stamp.Node, m.Last
+	var parts uint16
 	if m.Commit != nil {
 		id.HLC = m.Stamp.HLC // the entries of a transaction share Last
 	}

@@ -252,7 +252,8 @@ func (w *walk) checkSpared(t *testing.T, changes []Change, next *Document) (spar
 		t.Fatalf("seed %d, epoch %d, with all members alive: %v", w.seed, w.d.Epoch, err)
 	}
 	for p := range got.Lists {
-		was, is, even := w.d.ids(w.d.Lists[p]), got.ids(got.Lists[p]), want.ids(want.Lists[p])
+		was := w.d.ids(w.d.Lists[p])
+		is, even := got.ids(got.Lists[p]), want.ids(want.Lists[p])
 		if !slices.ContainsFunc(is, func(id NodeID) bool { return !slices.Contains(even, id) }) {
 			continue
 		}

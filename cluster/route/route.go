@@ -82,7 +82,8 @@ func Choose(op Operation, c Cluster) Route {
 		return Route{Path: TwoPhase}
 	}
 	r := Route{Path: Quorum, replicas: uint8(c.Replicas)}
-	r.Atomic = op.Write && (op.Compound || op.Dependent || op.OneSlotDB)
+	runsOnce := op.Compound || op.Dependent || op.OneSlotDB
+	r.Atomic = op.Write && runsOnce
 	if !op.Flush && (op.InTransaction || op.linear() || r.Atomic && op.majority(c)) {
 		r.Path = Register
 	}
@@ -98,7 +99,8 @@ func (r Route) Fits(c Cluster) bool {
 }
 
 func (op Operation) splits(c Cluster) bool {
-	return op.Divisible && !op.linear() && (c.MultiBySlot || !op.majority(c))
+	bySlot := c.MultiBySlot || !op.majority(c)
+	return op.Divisible && !op.linear() && bySlot
 }
 
 func (op Operation) linear() bool { return op.Level.Level == quorum.Linear }

@@ -43,7 +43,8 @@ and changes nothing.`,
 				return err
 			}
 			older := stopped || runsBefore010(running)
-			if err := cfg.CheckUpgrade(running.Upgrade != nil && running.Upgrade.Manual); err != nil && older {
+			held := running.Upgrade != nil && running.Upgrade.Manual
+			if err := cfg.CheckUpgrade(held); err != nil && older {
 				return err
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "ok: Rondo %s accepts %s\n%s\n", version(), cmp.Or(cfg.File, "these settings"), restartAdvice(running, older))
@@ -70,6 +71,9 @@ func nextSettings(cmd *cobra.Command, p cli.Process) (conf.Config, error) {
 	}
 	if err != nil {
 		return conf.Config{}, err
+	}
+	for _, advice := range l.Retired {
+		cmd.PrintErrln("rondo:", advice)
 	}
 	cfg, err := l.Resolve(conf.Machine{})
 	if err != nil {

@@ -125,7 +125,7 @@ func (p *Peers) askPage(to object.NodeID, q server.ClientQuery) (page server.Cli
 		<-time.After(overloadPause)
 		body, err = p.asker.Ask(to, ask.Clients, question, time.Until(deadline))
 	}
-	if err == nil && len(body) > 0 { // a node that is starting, or does not know the question, answers nothing
+	if err == nil && len(body) > 0 { // a node that is starting answers nothing
 		err = json.Unmarshal(body, &page)
 	}
 	return page, err

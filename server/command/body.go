@@ -128,7 +128,7 @@ func AppendBytes[T string | []byte](dst []byte, b T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
-// ErrBody says that the bytes are no operation; wrapped with what is wrong. Other nodes know it by its text, which must not change.
+// ErrBody says that the bytes are no operation; wrapped with what is wrong.
 var ErrBody = errors.New("command: a passed operation cannot be read")
 
 // Decoder makes operations of bodies.

@@ -59,8 +59,7 @@ func (o *Options) flags() [5]flag {
 		{optionClusterPort, &o.ClusterPort}, {optionClusterMode, &o.ClusterMode}, {optionSpans, &o.Spans}}
 }
 
-// AppendBody appends an operation with these options. A version that knows no options, or cannot enforce the rights, cannot read the
-// body, and so refuses the operation.
+// AppendBody appends an operation with these options.
 func (o Options) AppendBody(dst []byte, op interface{ AppendBody([]byte) []byte }) []byte {
 	bits := byte(o.Admission)
 	for _, f := range o.flags() {

@@ -202,7 +202,11 @@ func StartCluster(t testing.TB, opt ClusterOptions, change ...func(*server.Optio
 // peer returns the state of a node, on which all nodes agree.
 func (w *Cluster) peer(id object.NodeID) local.Peer {
 	up, held := !w.Down[id-1].Load(), w.HeldDown.Load() == uint64(id)
-	return local.Peer{Alive: up && !held, HeldDown: up && held, Sickness: w.sick[id]}
+	p := local.Peer{Sickness: w.sick[id]}
+	if up {
+		p.Alive, p.HeldDown = !held, held
+	}
+	return p
 }
 
 // NewSettledCluster is NewCluster for a test that lets time pass while it counts work.

@@ -20,7 +20,8 @@ func (w *world) promisesOrder(key int) bool {
 // beneath the transactions of a node that went around that primary.
 func storedUnacknowledged(t touch) bool {
 	r := t.rec
-	return r.write && !r.byDefault() && len(r.runs) > 0 && (r.outcome != succeeded || r.renewed)
+	ranPlain := r.write && !r.byDefault() && len(r.runs) > 0
+	return ranPlain && (r.outcome != succeeded || r.renewed)
 }
 
 // checkLinear is I10. One order of all operations on a key must explain what each of them saw, and no operation may come before one that

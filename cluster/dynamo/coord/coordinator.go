@@ -134,7 +134,10 @@ func (co *Coordinator) NextFallback(it *ring.FallbackIter, op *inflight.Op) (obj
 			if op == nil || op.From == local.FromHints && op.Index(id) < 0 {
 				return id, true
 			}
-		case co.Alive(id) && (op == nil || op.Index(id) < 0 && (!co.Sick(id) || countsFallbacks(op))):
+		case !co.Alive(id):
+		case op == nil:
+			return id, true
+		case op.Index(id) < 0 && (!co.Sick(id) || countsFallbacks(op)):
 			return id, true
 		}
 	}

@@ -57,7 +57,9 @@ func (hs *Store) advanceCursor(b *replay) {
 func (hs *Store) ReplayAt() (at timing.Time) {
 	for i := range hs.targets {
 		h := &hs.targets[i]
-		if due := max(1, hs.nextReplay, hs.restEnd(h)); (at == 0 || due < at) && (hs.Alive(h.node) || !hs.Place.Owns(h.node)) {
+		due := max(1, hs.nextReplay, hs.restEnd(h))
+		earliest := at == 0 || due < at
+		if earliest && (hs.Alive(h.node) || !hs.Place.Owns(h.node)) {
 			at = due
 		}
 	}
@@ -107,7 +109,8 @@ func (hs *Store) Replay(now timing.Time) {
 	for i := 0; i < len(hs.targets); {
 		target := hs.targets[i].node
 		sending := slices.ContainsFunc(hs.replays, func(r *replay) bool { return r.target == target })
-		if sending || !hs.Alive(target) || now < hs.restEnd(&hs.targets[i]) || hs.send(now, &hs.targets[i]) {
+		waits := sending || !hs.Alive(target) || now < hs.restEnd(&hs.targets[i])
+		if waits || hs.send(now, &hs.targets[i]) {
 			i++
 			continue
 		}

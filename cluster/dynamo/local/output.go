@@ -306,7 +306,7 @@ func (o *Output) Reset() {
 // PrefetchHeld prefetches the queue that most operations with other nodes extend.
 func (o *Output) PrefetchHeld() { prefetch.Front(o.Held.items) }
 
-// Values of wire.Notice.What. Lower values belong to package pubsub. Header.ID is 0, so a version that does not know them ignores them.
+// Values of wire.Notice.What. Lower values belong to package pubsub. Header.ID is 0.
 const (
 	// NoticeBusy says that the sender runs a large step. Operations that depend on the sender wait for Header.Budget more. There is no body.
 	NoticeBusy = 64

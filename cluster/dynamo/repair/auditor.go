@@ -64,7 +64,8 @@ func (a *Auditor) Status() AuditStatus {
 		Comparing: a.comparing(), Interrupted: len(r.Next) > 0, Unsaved: r.Unsaved, Moving: a.owner.transfers.Moving(), Ended: r.Ended,
 	}
 	s.Unaudited = s.Owner && !r.Audited
-	s.Settled = !s.Unaudited && !s.Needed && !s.Unsaved && (!r.Audited || r.Unswept == 0)
+	pending := s.Unaudited || s.Needed || s.Unsaved
+	s.Settled = !pending && (!r.Audited || r.Unswept == 0)
 	s.Unswept = r.MustSweep() && !s.Moving
 	s.Possible = !en.Alone && !s.Moving && en.IsPrimary()
 	s.Passing = a.pass != nil

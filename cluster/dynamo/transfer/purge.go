@@ -34,7 +34,8 @@ func (tr *Transfers) needsSpace() bool {
 	if t := tr.active; t != nil && (t.role != Repair || t.last == 0) {
 		return false
 	}
-	return !tr.Alone && tr.Place.Self >= 0 && tr.swept <= tr.Out.Applied && tr.Opts.Disks.RecentlyFull()
+	hasPeers := !tr.Alone && tr.Place.Self >= 0
+	return hasPeers && tr.swept <= tr.Out.Applied && tr.Opts.Disks.RecentlyFull()
 }
 
 // beginPurge starts to remove dead rows, in place of any other transfer. only is nil for all databases. An unaudited node reads all

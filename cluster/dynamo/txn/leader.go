@@ -337,7 +337,8 @@ type detour struct {
 // has a version is no sign of life, so a failover takes no detour.
 func (d *detour) consider(v *Voter, from object.NodeID, b wire.Ballot) (begun bool) {
 	en := v.en
-	if !en.Place.Precedes(b.Node) || !en.IsPrimary() || !slices.Contains(en.Place.IDs[:en.Place.Lead], from) || !en.Alive(from) {
+	standsIn := en.Place.Precedes(b.Node) && en.IsPrimary()
+	if !standsIn || !slices.Contains(en.Place.IDs[:en.Place.Lead], from) || !en.Alive(from) {
 		return false
 	}
 	if en.Sick(b.Node) || b.Compare(d.ballot) <= 0 || b.Compare(v.need().Version().Ballot) <= 0 {
@@ -349,7 +350,10 @@ func (d *detour) consider(v *Voter, from object.NodeID, b wire.Ballot) (begun bo
 
 // inUse reports whether there is a detour, and ends a detour that is not needed or not possible any more.
 func (d *detour) inUse(en *local.Env) bool {
-	if d.via != 0 && (!en.IsPrimary() || !en.Alive(d.via) || !d.fits(&en.Place)) {
+	if d.via == 0 {
+		return false
+	}
+	if !en.IsPrimary() || !en.Alive(d.via) || !d.fits(&en.Place) {
 		d.via = 0
 	}
 	return d.via != 0

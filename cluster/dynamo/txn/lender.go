@@ -258,12 +258,20 @@ func (l *lender) decide(now timing.Time, op *inflight.Op, h *hold, e *register.P
 			l.answerOnApply(op, h)
 		}
 		return true
-	case s.Kind == wire.StepOutcome && !s.Last && h != nil && !h.yields && (s.ID.Node == l.Opts.ID || l.Alive(s.ID.Node)):
+	case s.Kind == wire.StepOutcome && !s.Last && l.heldByLiveCoordinator(h, s.ID.Node):
 		s.Reply.Verdict = wire.VerdictRunning
 	default:
 		l.abort(op, h)
 	}
 	return false
+}
+
+// heldByLiveCoordinator reports whether a coordinator has not yielded its keys, and may still commit. h may be nil.
+func (l *lender) heldByLiveCoordinator(h *hold, coordinator object.NodeID) bool {
+	if h == nil || h.yields {
+		return false
+	}
+	return coordinator == l.Opts.ID || l.Alive(coordinator)
 }
 
 // abort makes sure that a transaction without a decision never gets one.

@@ -237,7 +237,7 @@ func TestGreetingsOfEarlierReleases(t *testing.T) {
 			t.Cleanup(func() { _ = conn.Close() })
 			write(t, conn, recordedGreeting(t, release+" hello"))
 			kind, answer, err := readGreeting(conn)
-			if refused := kind == kindRefusal && Refusal(answer[0]) == RefusedVersion; err != nil || !refused {
+			if err != nil || kind != kindRefusal || Refusal(answer[0]) != RefusedVersion {
 				t.Fatalf("%s %x, %v", kind, answer, err)
 			}
 			check(t, n, lines)

@@ -50,7 +50,8 @@ func (c *Courier) Ring() *ring.Ring { return c.View.Ring() }
 func (c *Courier) Healthy(id object.NodeID) bool {
 	v := c.View
 	p := v.Peer(id)
-	return !p.Sick() && (id == v.ID || p.Alive && !c.Links.Crowded(id))
+	reachable := id == v.ID || p.Alive && !c.Links.Crowded(id)
+	return reachable && !p.Sick()
 }
 
 // NewCall implements span.Courier.

@@ -5,7 +5,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/repair"
 )
 
-// Question is the kind of a question, as wire.Ask.What. The values are on the wire, so they are permanent.
+// Question is the kind of a question, as wire.Ask.What. The values are on the wire, so they stay the same among releases that share a cluster.
 type Question uint8
 
 // All questions, with the bytes of question and answer. Integers are big-endian.

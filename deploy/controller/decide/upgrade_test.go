@@ -84,7 +84,8 @@ func (m *model) runUpgrade() {
 	for i, p := range m.Pods {
 		switch {
 		case !m.sometimes():
-		case !p.Terminating() && m.rng.IntN(10) == 0, p.Terminating() && slices.Contains(m.Set.Released, p.UID):
+		case !p.Terminating() && m.rng.IntN(10) == 0,
+			p.Terminating() && slices.Contains(m.Set.Released, p.UID):
 			m.Pods[i] = Pod{Ordinal: i, UID: m.newID(), Revision: "a"}
 			if i >= m.Set.Partition {
 				m.upgradePods(i)
