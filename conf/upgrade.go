@@ -25,7 +25,8 @@ const (
 
 // ErrUpgradeHeld refuses the data of an earlier release, because the operator has asked for a way back.
 var ErrUpgradeHeld = errors.New("the upgrade to 0.10 cannot be undone, but upgrade.finish is manual, or an earlier manual upgrade is unfinished. " +
-	"The data is intact, and the earlier release can still open it. To accept the upgrade, set upgrade.accept: 0.10 on every node")
+	"The data is intact, and the earlier release can still open it. " +
+	"To accept the upgrade, set upgrade.accept: 0.10 on every node, best as the variable RONDO_UPGRADE_ACCEPT=0.10, which the earlier release ignores")
 
 // AcceptsUpgrade reports whether the operator has accepted that the upgrade to this release cannot be undone.
 func (c Config) AcceptsUpgrade() bool { return c.UpgradeAccept == UpgradeAcceptThis }

@@ -36,19 +36,7 @@ func newConfigCheck(p cli.Process) *cobra.Command {
 			if err := node.CheckUsers(l.Config); err != nil {
 				return err
 			}
-			for _, advice := range l.Retired {
-				cmd.PrintErrln("rondo:", advice)
-			}
-			for _, reason := range l.Skipped {
-				cmd.PrintErrln("rondo: a variable is ignored:", reason)
-			}
-			for _, v := range l.Ignored {
-				text := v.Variable + " is no setting and is ignored"
-				if v.Meant != "" {
-					text += fmt.Sprintf("; did you mean %q?", v.Meant)
-				}
-				cmd.PrintErrln("rondo: " + text)
-			}
+			printIgnored(cmd, l)
 			set := 0
 			for _, s := range conf.Settings() {
 				if conf.IsGiven(l.Source(s.Name)) {
@@ -108,5 +96,22 @@ func bindSettings(cmd *cobra.Command) {
 		case s.Name != "dir":
 			help.OmitFlag(f, `Every setting of a node is a flag too: see "rondo server --help".`)
 		}
+	}
+}
+
+// printIgnored prints the settings and variables that a node would start without.
+func printIgnored(cmd *cobra.Command, l conf.Loaded) {
+	for _, advice := range l.Retired {
+		cmd.PrintErrln("rondo:", advice)
+	}
+	for _, reason := range l.Skipped {
+		cmd.PrintErrln("rondo: a variable is ignored:", reason)
+	}
+	for _, v := range l.Ignored {
+		text := v.Variable + " is no setting and is ignored"
+		if v.Meant != "" {
+			text += fmt.Sprintf("; did you mean %q?", v.Meant)
+		}
+		cmd.PrintErrln("rondo: " + text)
 	}
 }

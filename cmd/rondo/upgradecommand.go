@@ -42,6 +42,9 @@ and changes nothing.`,
 			if err := cfg.CheckPeers(); err != nil && len(running.Members) > 1 {
 				return err
 			}
+			if stopped {
+				cmd.PrintErrln("rondo: assuming data of an earlier release. If its manual upgrade is unfinished, the start needs upgrade.accept too")
+			}
 			older := stopped || runsBefore010(running)
 			held := running.Upgrade != nil && running.Upgrade.Manual
 			if err := cfg.CheckUpgrade(held); err != nil && older {
@@ -72,9 +75,7 @@ func nextSettings(cmd *cobra.Command, p cli.Process) (conf.Config, error) {
 	if err != nil {
 		return conf.Config{}, err
 	}
-	for _, advice := range l.Retired {
-		cmd.PrintErrln("rondo:", advice)
-	}
+	printIgnored(cmd, l)
 	cfg, err := l.Resolve(conf.Machine{})
 	if err != nil {
 		return cfg, err
@@ -115,7 +116,9 @@ func restartAdvice(running adminapi.Ring, older bool) string {
 	const wait = "run: rondo admin ring wait --healthy"
 	switch {
 	case running.Self == "":
-		return "Start all nodes with this release. Then " + wait
+		return "This upgrade cannot be undone. Start all nodes with this release. Then " + wait
+	case !older && len(running.Members) <= 1:
+		return "Restart the node."
 	case !older:
 		return "Restart one node at a time. After each node, " + wait
 	case len(running.Members) <= 1:
