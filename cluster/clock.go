@@ -16,15 +16,11 @@ import (
 // newClock returns the clock of a view that has its ring.
 func newClock(o *Options, v *view.View) *hlc.Clock {
 	keep := o.KeepClock
-	c := hlc.Options{
+	clock := hlc.New(hlc.Options{
 		Now: o.Now, Monotonic: o.Monotonic, Ceiling: o.Ceiling, Raise: o.RaiseCeiling, MaxDrift: o.MaxDrift,
 		Steering: &hlc.Steering{Alone: v.Alone}, Uptime: o.Uptime, Moving: hlc.ParseMovingCeiling(o.Clock),
 		KeepMoving: func(m hlc.MovingCeiling) error { return keep(m.Append(nil)) },
-	}
-	if c.Uptime == nil {
-		c.Uptime = hlc.MachineUptime
-	}
-	clock := hlc.New(c)
+	})
 	time.Sleep(clock.StartDelay())
 	return clock
 }

@@ -170,6 +170,9 @@ func (a *actor) start() error {
 		Monotonic: func() time.Duration { return time.Duration(a.s.now) },
 		Ceiling:   a.ceiling,
 		Raise:     func(to object.HLC) error { a.ceiling = to; return nil },
+
+		Uptime:     func() hlc.Uptime { return hlc.Uptime{} }, // unknown, so each life begins at the fixed ceiling
+		KeepMoving: func(hlc.MovingCeiling) error { return nil },
 	})
 	a.receipts = receipt.NewLog(a.clock.Read(), time.Minute)
 	p, err := NewPartition(a, 0, a.s.epochs[a], coretest.Complete(a, local.Options{

@@ -29,7 +29,7 @@ const (
 	firstMemberTime = 1
 )
 
-// Options are what a clock is made of. Raise must be set.
+// Options are what a clock is made of. Raise and KeepMoving must be set.
 type Options struct {
 	// Now is the wall clock; nil for time.Now.
 	Now func() time.Time
@@ -42,12 +42,12 @@ type Options struct {
 	// Raise makes a ceiling durable before it returns. It is called by MakeRoom only, once at a time.
 	Raise func(object.HLC) error
 
-	// Uptime tells for how long the machine is up; nil: there is no moving ceiling.
+	// Uptime tells for how long the machine is up; nil for MachineUptime.
 	Uptime func() Uptime
 	// Moving is what KeepMoving was last called with, by this node in any life; the zero value where that is not known.
 	Moving MovingCeiling
-	// KeepMoving keeps a moving ceiling where the death of the process does not take it back, before it returns. It must be set with
-	// Uptime, and is called by MakeRoom only. While it fails, the clock relies on the fixed ceiling alone.
+	// KeepMoving keeps a moving ceiling where the death of the process does not take it back, before it returns. It is called
+	// by MakeRoom only. While it fails, the clock relies on the fixed ceiling alone.
 	KeepMoving func(MovingCeiling) error
 
 	// MaxDrift is how far ahead of the present a peer's reading may be, in whole milliseconds; 0 for DefaultMaxDrift.
@@ -74,7 +74,7 @@ type Clock struct {
 
 	uptime func() Uptime
 	keep   func(MovingCeiling) error
-	reach  atomic.Int64 // of the moving ceiling, as its Reach and Least; unbounded where there is none
+	reach  atomic.Int64 // of the moving ceiling, as its Reach and Least
 	least  int64        // fixed
 
 	raising sync.Mutex // held while the ceilings are being made durable
@@ -88,10 +88,13 @@ func New(o Options) *Clock {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	if o.Uptime == nil {
+		o.Uptime = MachineUptime
+	}
 	if o.MaxDrift <= 0 {
 		o.MaxDrift = DefaultMaxDrift
 	}
-	c := &Clock{raise: o.Raise, now: o.Now, monotonic: o.Monotonic, maxDrift: o.MaxDrift.Milliseconds()}
+	c := &Clock{raise: o.Raise, now: o.Now, monotonic: o.Monotonic, maxDrift: o.MaxDrift.Milliseconds(), uptime: o.Uptime, keep: o.KeepMoving}
 	c.start = o.Now()
 	if o.Monotonic != nil {
 		c.startMonotonic = o.Monotonic()
@@ -105,17 +108,13 @@ func New(o Options) *Clock {
 			present = min(c.start.UnixMilli(), object.LastEraTime)
 		}
 	}
-	c.reach.Store(unbounded)
-	if o.Uptime != nil {
-		c.uptime, c.keep = o.Uptime, o.KeepMoving
-		c.reach.Store(slack)
-		if then, reached, ok := o.Moving.at(o.Uptime(), o.Ceiling); ok {
-			last, present = min(last, reached), min(present, then)
-			if o.Steering != nil {
-				present = max(then, positionOf(last.Add(-Ahead.Milliseconds())))
-				skew := timeAt(present) - c.start.UnixMilli()
-				first.confirmed = first.confirmed || o.Moving.Confirmed && c.Agree(present, then) && max(skew, -skew) <= c.MaxSkew()
-			}
+	c.reach.Store(slack)
+	if then, reached, ok := o.Moving.at(o.Uptime(), o.Ceiling); ok {
+		last, present = min(last, reached), min(present, then)
+		if o.Steering != nil {
+			present = max(then, positionOf(last.Add(-Ahead.Milliseconds())))
+			skew := timeAt(present) - c.start.UnixMilli()
+			first.confirmed = first.confirmed || o.Moving.Confirmed && c.Agree(present, then) && max(skew, -skew) <= c.MaxSkew()
 		}
 	}
 	c.steering.course.Store(&first)

@@ -49,20 +49,20 @@ func (m *machine) boot(maxDrift time.Duration) *Clock {
 			return nil
 		},
 		MaxDrift: maxDrift, Steering: m.steering,
-	}
-	if m.boots > 0 {
-		o.Uptime = func() Uptime { return Uptime{Boot: m.boots, Since: m.up.Truncate(uptimeStep)} }
-		o.Moving = ParseMovingCeiling(m.moving.Append(nil))
-		o.KeepMoving = func(to MovingCeiling) error {
+		Uptime: func() Uptime { return Uptime{Boot: m.boots, Since: m.up.Truncate(uptimeStep)} },
+		Moving: ParseMovingCeiling(m.moving.Append(nil)),
+		KeepMoving: func(to MovingCeiling) error {
 			err := cmp.Or(m.fails, m.noSpace)
 			if err == nil {
 				m.moving = to
 			}
 			return err
-		}
+		},
 	}
 	return New(o)
 }
+
+func keepNowhere(MovingCeiling) error { return nil }
 
 // pass lets time pass.
 func (m *machine) pass(d time.Duration) { m.wall, m.elapsed, m.up = m.wall+d, m.elapsed+d, m.up+d }
@@ -218,7 +218,7 @@ func TestWallClockSteps(t *testing.T) {
 
 func TestWithoutMonotonicTheClockHolds(t *testing.T) {
 	m := newMachine()
-	c := New(Options{Now: func() time.Time { return m.epoch.Add(m.wall).Round(0) }, Raise: func(object.HLC) error { return nil }})
+	c := New(Options{Now: func() time.Time { return m.epoch.Add(m.wall).Round(0) }, Raise: func(object.HLC) error { return nil }, KeepMoving: keepNowhere})
 	before := issue(t, c, 1)
 	m.wall -= time.Hour
 	if after := issue(t, c, 1); after != before+1 {
@@ -262,7 +262,7 @@ func TestRestartWithTheWallClockBack(t *testing.T) {
 }
 
 func TestEndOfTheRange(t *testing.T) {
-	for _, ceiling := range []object.HLC{object.LastOf(object.MaxMillis) - 5, math.MaxUint64} {
+	for _, ceiling := range []object.HLC{math.MaxUint64 - 5, math.MaxUint64} {
 		m := newMachine()
 		m.ceiling = ceiling
 		c := m.boot(0)
@@ -355,7 +355,7 @@ func lives(t *testing.T, seed, boots uint64) {
 
 // With the process's own clocks the present is the wall clock's, read now and then, and it never falls behind.
 func TestPhysicalFollowsTheWallClock(t *testing.T) {
-	c := New(Options{Raise: func(object.HLC) error { return nil }})
+	c := New(Options{Raise: func(object.HLC) error { return nil }, KeepMoving: keepNowhere})
 	last := object.HLC(0)
 	for end := time.Now().Add(40 * time.Millisecond); time.Now().Before(end); {
 		before := time.Now().UnixMilli()
@@ -370,7 +370,7 @@ func TestPhysicalFollowsTheWallClock(t *testing.T) {
 		last = got
 	}
 	now := time.Now().UnixMilli()
-	ahead := New(Options{Raise: func(object.HLC) error { return nil }, Ceiling: object.HLCOf(now + 60000)})
+	ahead := New(Options{Raise: func(object.HLC) error { return nil }, KeepMoving: keepNowhere, Ceiling: object.HLCOf(now + 60000)})
 	if got := ahead.Physical().Millis() - now; got < 50000 {
 		t.Errorf("%d ms ahead of the wall clock, want about what the ceiling asks for", got)
 	}

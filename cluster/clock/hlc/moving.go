@@ -35,10 +35,8 @@ const (
 	slack = 30
 	// counted is how far, in ms, the counter can take on a clock that began ahead, until the present has caught up.
 	counted = 10
-	// unbounded is the reach where no moving ceiling is kept.
-	unbounded = math.MaxInt64
 	// suspended is the reach while the fixed ceiling has made the last moving ceiling void. The next MakeRoom tries to keep one again.
-	suspended = unbounded - 1
+	suspended = math.MaxInt64 - 1
 )
 
 // at returns what the present is at an uptime, and a reading that none is above; false when m says nothing of that. ceiling is the fixed one.
@@ -84,7 +82,7 @@ func (c *Clock) steady() int64 { return c.startPosition + c.elapsed().Millisecon
 
 // beyond reports whether a reading is above the moving ceiling.
 func (c *Clock) beyond(h object.HLC) bool {
-	return c.reach.Load() != unbounded && c.above(positionOf(h), c.steady())
+	return c.above(positionOf(h), c.steady())
 }
 
 // above is beyond for a reading's position, given what steady returns.
@@ -92,9 +90,7 @@ func (c *Clock) above(at, steady int64) bool { return at > c.least && at-steady 
 
 // keepMoving keeps a moving ceiling that is above h, to go with a fixed one, and returns its reach. REQUIRES: c.raising is held.
 func (c *Clock) keepMoving(h, ceiling object.HLC) (reach int64, err error) {
-	if reach = c.reach.Load(); reach == unbounded {
-		return reach, nil
-	}
+	reach = c.reach.Load()
 	up := c.uptime() // first: a pause in between takes the ceiling up, not down
 	k := c.steering.course.Load()
 	shift := k.shift
