@@ -72,14 +72,13 @@ func (b *brittle) ScanBack(lo, hi []byte, fn func(key, row []byte) bool) error {
 	return b.Locked.ScanBack(lo, hi, fn)
 }
 
-func (b *brittle) Scrub(_ context.Context, _ int64, _ bool, tell func(done, all int64), found func(object.Span)) error {
+func (b *brittle) ScrubSuspects(_ context.Context, found func(object.Span)) error {
 	b.mu.Lock()
 	damaged := slices.Clone(b.damaged)
 	b.mu.Unlock()
 	for _, s := range damaged {
 		found(s)
 	}
-	tell(1, 1)
 	return nil
 }
 

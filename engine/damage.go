@@ -11,16 +11,11 @@ import (
 	"github.com/rondokv/rondo/engine/damage"
 )
 
-// Scrub reads all tables and compares their blocks with their checksums, at most rate bytes a second; 0 for no bound. found gets the spans of keys
-// that have rows in damaged blocks, each key with all its rows or not at all. tell is called now and then with how many bytes of all were looked at.
-// With suspects it reads only the tables in which Pebble has met a damaged block since it was last asked for: see Suspect.
-//
-// Tables that are made meanwhile are left to the next pass. Rows in damaged blocks stay as they are, and reading them is an ErrQuarantined.
-// A table that the file system fails to read is not damaged: Scrub checks the other tables, and then returns an error.
-// A pass over all tables waits for the end of an outage of the tier, after it has checked the local tables.
-func (s *Store) Scrub(ctx context.Context, rate int64, suspects bool, tell func(done, all int64), found func(object.Span)) error {
-	c := damage.Scrub{Rate: rate, Progress: tell, Advanced: func(_, _ int64) {}, Found: found, Yield: s.Background()}
-	return c.Run(ctx, s.damage, suspects)
+// ScrubSuspects is ResumableScrub.ScrubFrom at full speed, for the tables in which Pebble has met a damaged block since the last call.
+// See Suspect.
+func (s *Store) ScrubSuspects(ctx context.Context, found func(object.Span)) error {
+	c := damage.Scrub{Progress: func(_, _ int64) {}, Advanced: func(_, _ int64) {}, Found: found, Yield: s.Background()}
+	return c.Run(ctx, s.damage, true)
 }
 
 // Suspect returns a channel that receives when Pebble has met a damaged block, in a read or in the background.
@@ -32,7 +27,12 @@ const scrubState = "scrub"
 // ResumableScrub lets a scrub continue after a restart.
 type ResumableScrub struct{ Store *Store }
 
-// ScrubFrom is Store.Scrub of all tables, from a position that progress has reported. Position 0 begins a pass.
+// ScrubFrom compares the blocks of all tables with their checksums, at most rate bytes a second; 0 for no limit. found gets the spans of keys
+// that have rows in damaged blocks, each key with all its rows or not at all. progress is called now and then with how many bytes of all
+// were checked, and with a position from which a later call can continue. Position 0 begins a pass.
+//
+// Rows in damaged blocks stay as they are, and reading them is an ErrQuarantined. A table that the file system fails to read is not damaged:
+// ScrubFrom checks the other tables, and then returns an error. It waits for the end of an outage of the tier, after it has checked the local tables.
 //
 // A position is the number of the last checked table. A pass goes from the newest table to the oldest, so new tables never prolong it.
 // The position does not pass a table that could not be read.

@@ -61,7 +61,7 @@ func scrub(t *testing.T, s *Store) []object.Span {
 	t.Helper()
 	var done, all int64
 	var spans []object.Span
-	err := s.Scrub(context.Background(), 0, false, func(d, a int64) { done, all = d, a }, func(s object.Span) { spans = append(spans, s) })
+	err := ResumableScrub{s}.ScrubFrom(context.Background(), 0, 0, func(d, a int64, _ uint64) { done, all = d, a }, func(s object.Span) { spans = append(spans, s) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func TestScrubSuspects(t *testing.T) {
 	<-s.Suspect()
 	for _, want := range []int{1, 0} {
 		spans := 0
-		err := s.Scrub(context.Background(), 0, true, func(_, _ int64) {}, func(object.Span) { spans++ })
+		err := s.ScrubSuspects(context.Background(), func(object.Span) { spans++ })
 		if err != nil || spans != want {
 			t.Errorf("%d spans, %v, want %d", spans, err, want)
 		}
@@ -469,7 +469,7 @@ func TestDamageAtTheEdgesOfLongRowsHeals(t *testing.T) {
 			}
 			for _, span := range spans {
 				replaceSpan(t, s, span, rows)
-				noError(t, s.Scrub(t.Context(), 0, true, func(_, _ int64) {}, func(object.Span) {}))
+				noError(t, s.ScrubSuspects(t.Context(), func(object.Span) {}))
 			}
 			if t.Failed() {
 				return
@@ -551,7 +551,7 @@ func failReads(from, to int64, err error) fault {
 
 func scrubFails(t *testing.T, s *Store, want error) {
 	t.Helper()
-	err := s.Scrub(t.Context(), 0, false, func(_, _ int64) {}, func(object.Span) { t.Errorf("%v is taken for damage", want) })
+	err := ResumableScrub{s}.ScrubFrom(t.Context(), 0, 0, func(_, _ int64, _ uint64) {}, func(object.Span) { t.Errorf("%v is taken for damage", want) })
 	if !errors.Is(err, want) {
 		t.Errorf("the scrub returned %v, want %v", err, want)
 	}

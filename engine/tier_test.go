@@ -514,7 +514,12 @@ func TestTierScrubWaits(t *testing.T) {
 		}
 		return nil
 	})
-	noError(t, w.Scrub(t.Context(), 0, false, func(done, all int64) {
+	var last uint64
+	noError(t, ResumableScrub{w.Store}.ScrubFrom(t.Context(), 0, 0, func(done, all int64, position uint64) {
+		if position != last { // a table was checked, so the scrub is not waiting for the tier
+			last = position
+			return
+		}
 		w.await("the outage is known", func() bool { return done == all || w.tables.TierDown() })
 		w.objects.Fail(nil)
 	}, func(object.Span) { t.Error("the outage counts as damage") }))
@@ -589,7 +594,12 @@ func TestTierMissingObjectsAreCutOut(t *testing.T) {
 	}
 	for _, suspects := range []bool{true, false} {
 		var spans []object.Span
-		noError(t, w.Scrub(t.Context(), 0, suspects, func(_, _ int64) {}, func(s object.Span) { spans = append(spans, s) }))
+		found := func(s object.Span) { spans = append(spans, s) }
+		if suspects {
+			noError(t, w.ScrubSuspects(t.Context(), found))
+		} else {
+			noError(t, ResumableScrub{w.Store}.ScrubFrom(t.Context(), 0, 0, func(_, _ int64, _ uint64) {}, found))
+		}
 		for _, span := range object.JoinSpans(spans) {
 			noError(t, w.Lose(span, nil))
 			for key, row := range w.want {

@@ -31,9 +31,8 @@ type damage struct {
 
 // Files are the files of a store.
 type Files interface {
-	// Scrub reads all files, or only those in which a damaged row was met, and calls found with the spans of keys that have such rows. rate
-	// limits the bytes a second; 0 for no limit. progress is called now and then with how many bytes of all were read.
-	Scrub(ctx context.Context, rate int64, suspects bool, progress func(done, all int64), found func(object.Span)) error
+	// ScrubSuspects reads the files in which a damaged row was met, and calls found with the spans of keys that have such rows.
+	ScrubSuspects(ctx context.Context, found func(object.Span)) error
 	// Suspect receives when a damaged row was met.
 	Suspect() <-chan struct{}
 }
@@ -214,7 +213,7 @@ func (s *Scrubber) runHealer(ctx context.Context) {
 			case <-time.After(suspectPause):
 			}
 			// It is about few files, and each read that meets the damage costs more: so there is no limit.
-			if err := s.o.Files.Scrub(ctx, 0, true, func(_, _ int64) {}, s.Found); err != nil && ctx.Err() == nil {
+			if err := s.o.Files.ScrubSuspects(ctx, s.Found); err != nil && ctx.Err() == nil {
 				s.o.Logger.Error("the files in which damage was met were not scrubbed", "error", err)
 			}
 		}

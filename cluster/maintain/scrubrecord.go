@@ -19,7 +19,8 @@ const (
 
 // ResumableFiles are files whose scrub can continue after a restart. All methods may block.
 type ResumableFiles interface {
-	// ScrubFrom is Files.Scrub of all files, from a position that progress has reported. Position 0 begins a pass.
+	// ScrubFrom is Files.ScrubSuspects for all files, at most rate bytes a second; 0 for no limit. progress is called now and then with how
+	// many bytes of all were read, and with a position from which a later call can continue. Position 0 begins a pass.
 	// The damage before a position is passed to found before that position is reported.
 	ScrubFrom(ctx context.Context, rate int64, position uint64, progress func(done, all int64, position uint64), found func(object.Span)) error
 	// LoadRecord returns the bytes of the last SaveRecord, or nil.

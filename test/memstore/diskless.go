@@ -17,10 +17,8 @@ func (Diskless) Prefetch([][]byte) {}
 // Background returns a function that never pauses.
 func (Diskless) Background() (yield func()) { return func() {} }
 
-// Scrub finds no damage.
-func (Diskless) Scrub(context.Context, int64, bool, func(done, all int64), func(object.Span)) error {
-	return nil
-}
+// ScrubSuspects finds no damage.
+func (Diskless) ScrubSuspects(context.Context, func(object.Span)) error { return nil }
 
 // Suspect returns a channel that never receives.
 func (Diskless) Suspect() <-chan struct{} { return nil }

@@ -13,7 +13,7 @@ type Rows interface {
 	Scan(lo, hi []byte, fn func(key, row []byte) bool) error
 	Apply(ws []object.Write) (object.Commit, error)
 	Sync() error
-	Scrub(ctx context.Context, rate int64, suspects bool, progress func(done, all int64), found func(object.Span)) error
+	ScrubSuspects(ctx context.Context, found func(object.Span)) error
 }
 
 // Engine is the cluster.Engine of a store that has all rows in memory, and no long rows. It reads and writes through Rows, so it meets the
@@ -61,9 +61,10 @@ func (Engine) Writable() error { return nil }
 // WriteStall returns 0.
 func (Engine) WriteStall() time.Duration { return 0 }
 
-// ScrubFrom scrubs all rows, whatever the position.
-func (e Engine) ScrubFrom(ctx context.Context, rate int64, _ uint64, progress func(done, all int64, position uint64), found func(object.Span)) error {
-	return e.Rows.Scrub(ctx, rate, false, func(done, all int64) { progress(done, all, 0) }, found)
+// ScrubFrom treats all rows as suspects, whatever the position.
+func (e Engine) ScrubFrom(ctx context.Context, _ int64, _ uint64, progress func(done, all int64, position uint64), found func(object.Span)) error {
+	defer progress(1, 1, 0)
+	return e.Rows.ScrubSuspects(ctx, found)
 }
 
 // LoadRecord returns no record.
