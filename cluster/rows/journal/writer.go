@@ -25,7 +25,7 @@ type Writer struct {
 	// Window is the logarithm of the ms between two purge watermarks.
 	Window uint8
 	Hasher Hasher
-	// Lifetime is not 0 for the name of a cache key. It may be nil.
+	// Lifetime is not 0 for the name of a cache key. Only DeadSection needs it.
 	Lifetime func(name []byte) int64
 }
 
@@ -50,9 +50,6 @@ func (w *Writer) Visit(b *Buffer, section Section, key []byte, at object.HLC) ob
 
 // DeadSection returns the section for the purge of a key row or an element.
 func (w *Writer) DeadSection(key []byte) Section {
-	if w.Lifetime == nil {
-		return Dead
-	}
 	if k, err := object.ParseRowKey(key); err == nil && w.Lifetime(k.Ref.Name) != 0 {
 		return DeadCache
 	}
