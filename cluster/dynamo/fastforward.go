@@ -56,7 +56,7 @@ func (fw *fastForward) promote(p *Partition) {
 	op := p.dispatch.ops.CreateAs(fw.id, fw.sent.Slot, 0)
 	op.Phase, op.Req, op.Write, op.Self = inflight.Forwarding, fw.req, true, -1
 	fw.req.NeedMemory()
-	op.Forward.NoteNode(op.IDs[0], p.en.Place.Ring)
+	op.Forward.NoteNode(op.IDs[0], p.en.Place.Ring.Epoch())
 	op.Forward.NoteWrite(&fw.sent, fw.sentAt, fw.limitAt)
 	op.Forward.Unsent = fw.unsent
 	p.dispatch.ops.List(op)

@@ -224,7 +224,7 @@ func (w *fastWrite) promote(p *Partition) {
 	if w.acks == 0 {
 		dp.coord.BeginOffer(op, m, (1<<op.Replicas-1)&^(1<<op.Self))
 	} else {
-		op.Tentative.Try, op.Forward.Ring = coord.TryOf(m), p.en.Place.Ring
+		op.Tentative.Try = coord.TryOf(m)
 		op.Replicate.Sent, op.Replicate.Covered = coord.Decided(m), w.acks|1<<op.Self
 		w.countOwn(p, op)
 	}

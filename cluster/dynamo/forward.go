@@ -37,7 +37,7 @@ func (fw *forwarder) forward(now timing.Time, r *request.Call, to object.NodeID)
 
 func (fw *forwarder) forwardTo(now timing.Time, op *inflight.Op, to object.NodeID) {
 	r := op.Req
-	op.Forward.NoteNode(to, fw.Place.Ring)
+	op.Forward.NoteNode(to, fw.Place.Ring.Epoch())
 	m := &wire.Forward{Header: fw.Out.Header(op.ID, op.Budget(now))}
 	describeRequest(m, r)
 	m.Relay = fw.asksRelay(r, to)

@@ -104,7 +104,7 @@ func (t *storySpan) evaluate(a *actor, step *wire.Step, commands string) error {
 	}
 	step.Entry = &wire.Entry{Stamp: stamp, Last: stamp.Tick(op.reads.Ticks - 1).HLC, Span: &wire.Span{ID: t.id, Prepared: true, Home: 1}}
 	if step.Kind == wire.StepCommit {
-		step.Entry.Span = &wire.Span{ID: t.id, Others: []object.Slot{1}, Until: object.LastOf(hlc.Millis() + 4000)}
+		step.Entry.Span = &wire.Span{ID: t.id, Others: []object.Slot{1}, Until: object.HLCOf(hlc.Millis() + 4000).EndOfMilli()}
 	}
 	for i, written := range assembly.Written() {
 		if err := assembly.AddKey(step, i, op.reads.Keys[i], written); err != nil {

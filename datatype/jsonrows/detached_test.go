@@ -3,8 +3,6 @@ package jsonrows
 import (
 	"fmt"
 	"testing"
-
-	"github.com/rondokv/rondo/datatype/object"
 )
 
 func TestDetachedMarkerBeatsAnOlderSave(t *testing.T) {
@@ -34,7 +32,7 @@ func TestDetachedMarkersAreSkippedAndRemoved(t *testing.T) {
 	r.detachFrom = 1
 	for i := range 300 {
 		if i == 100 {
-			r.key.Forgotten = object.LastOf(r.clock.Millis())
+			r.key.Forgotten = r.clock.EndOfMilli()
 			*r.clock = r.key.Forgotten
 		}
 		r.do(fmt.Sprintf("$.o.m%d=1", i))
@@ -60,7 +58,7 @@ func TestSweepOfAContestedObject(t *testing.T) {
 		a.do(save)
 		b.do("$.o.m")
 		a.merge(b)
-		a.key.Forgotten = object.LastOf(a.clock.Millis())
+		a.key.Forgotten = a.clock.EndOfMilli()
 		*a.clock = a.key.Forgotten
 		for i := range 100 {
 			a.do(fmt.Sprintf("$.o.m%d=1", i))

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/rondokv/rondo/datatype/jsonvalue"
-	"github.com/rondokv/rondo/datatype/object"
 )
 
 // list joins n texts, each with its number in the format.
@@ -150,7 +149,7 @@ func TestSpareMarkersAreSwept(t *testing.T) {
 		}
 	}
 	comeAndGo(0, 100)
-	a.key.Forgotten = object.LastOf(a.clock.Millis())
+	a.key.Forgotten = a.clock.EndOfMilli()
 	*a.clock = a.key.Forgotten
 	b := a.fork()
 	b.do("$.m7=2")

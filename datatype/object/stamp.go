@@ -17,9 +17,6 @@ const MaxMillis = 1<<48 - 1
 // HLCOf returns the first reading whose Millis is ms. In the first era, that is a time since the Unix epoch.
 func HLCOf(ms int64) HLC { return HLC(clampMillis(ms)) << hlcCounterBits }
 
-// LastOf returns the last reading whose Millis is ms.
-func LastOf(ms int64) HLC { return HLC(clampMillis(ms))<<hlcCounterBits | (1<<hlcCounterBits - 1) }
-
 // Millis returns the reading's first 48 bits, which include its era. Their unit is 1 ms in a wide era and 128 ms in a narrow era.
 // So use UnixMilli for the time, and Add and Sub for durations.
 func (h HLC) Millis() int64 { return int64(h >> hlcCounterBits) }

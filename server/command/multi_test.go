@@ -203,7 +203,7 @@ func TestMultiPassesTime(t *testing.T) {
 	s := newStore(t)
 	at := s.now.Millis()
 	s.do("SET", "k", "v", "PXAT", fmt.Sprint(at))
-	s.now = object.LastOf(at) - 2
+	s.now = object.HLCOf(at).EndOfMilli() - 2
 	if got := show(s.run(command.NewMulti(s.queueText("GET k; GET k; GET k; APPEND k w; TTL k"), nil))); got != "*5 $1 v $1 v $-1 :1 :-1" {
 		t.Error(got)
 	}

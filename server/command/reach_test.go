@@ -108,7 +108,7 @@ func (r *farRing) script(lines ...string) *command.Program {
 
 func (r *farRing) eval(op command.Op, ms int64) (resp.Value, *object.Mutation) {
 	v, m := &object.View{Keys: make([]object.KeyState, len(op.Reads().Keys))}, new(object.Mutation)
-	in := &object.Input{Stamp: object.Stamp{HLC: object.LastOf(ms-1) + 1, Node: testNode}, Load: func(more *object.ReadSet) error {
+	in := &object.Input{Stamp: object.Stamp{HLC: object.HLCOf(ms), Node: testNode}, Load: func(more *object.ReadSet) error {
 		if r.now += r.wait; r.onLoad != nil {
 			return r.onLoad()
 		}

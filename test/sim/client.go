@@ -354,7 +354,7 @@ func (c *clientCall) wantsRecovery() bool {
 		return true
 	}
 	timeout, ok := errors.AsType[*request.TimeoutError](c.Err)
-	return ok && timeout.Attempt.Ring != nil && c.rec.id%4 != 0
+	return ok && timeout.Attempt.Transaction && c.rec.id%4 != 0
 }
 
 // watch ends the client's wait when its patience is over.

@@ -73,7 +73,6 @@ func MakeTentative(m *wire.Write, en *local.Env, try request.Try, receipt *wire.
 func (co *Coordinator) BeginOffer(op *inflight.Op, m *wire.Write, waiting inflight.NodeSet) {
 	op.Phase = inflight.Offering
 	op.Replicate.Sent = m
-	op.Forward.Ring = co.Place.Ring
 	op.Tentative = inflight.Tentative{Try: TryOf(m), Keys: slices.Clone(op.Reads.Keys), Since: co.Place.Since, Waiting: waiting}
 	co.ops.Offered = append(co.ops.Offered, op)
 }

@@ -159,15 +159,14 @@ type forward struct {
 	Limit   object.HLC  // wire.Forward.Limit
 	LimitAt timing.Time // when limit passes by this node's clock
 	Origin  wire.Origin // wire.Forward.Origin
-	Ring    *ring.Ring  // by which it was sent, or by which its entry was proposed
 	Unsent  bool        // the link did not take it
 
 	Repeatable bool // Attempt.Repeatable
 }
 
 // NoteNode records that the operation is sent to a node.
-func (f *forward) NoteNode(to object.NodeID, r *ring.Ring) {
-	f.Tried, f.Epoch, f.Ring = append(f.Tried, to), r.Epoch(), r
+func (f *forward) NoteNode(to object.NodeID, epoch ring.Epoch) {
+	f.Tried, f.Epoch = append(f.Tried, to), epoch
 }
 
 // NoteWrite records what the recovery of a forwarded write needs.
@@ -335,9 +334,7 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 			e.Progress = request.NotStarted
 		case f.Origin.Node != 0:
 			e.Progress, e.Attempt = request.Forwarded, request.Attempt{Origin: f.Origin, After: f.Sent, Limit: f.Limit}
-			if op.Req.InRegister() || f.Repeatable {
-				e.Attempt.Ring, e.Attempt.Repeatable = f.Ring, f.Repeatable
-			}
+			e.Attempt.Transaction, e.Attempt.Repeatable = op.Req.InRegister() || f.Repeatable, f.Repeatable
 		}
 		return e
 	}
@@ -346,14 +343,14 @@ func (op *Op) TimeoutError() *request.TimeoutError {
 		return &request.TimeoutError{Acks: op.acks(), Progress: request.NotStarted}
 	}
 	if op.Phase == Proposing {
-		a := request.Attempt{Origin: op.Req.Origin, After: stamp.HLC - 1, Ring: op.Forward.Ring, Repeatable: op.Forward.Repeatable}
+		a := request.Attempt{Origin: op.Req.Origin, After: stamp.HLC - 1, Transaction: op.Forward.Repeatable, Repeatable: op.Forward.Repeatable}
 		return &request.TimeoutError{Acks: op.acks(), Progress: request.Proposed, Attempt: a}
 	}
 	if sent := op.Replicate.Sent; sent != nil && sent.Commit != nil {
 		return &request.TimeoutError{Acks: op.acks()} // it is committed, but has not met its level
 	}
 	if try := op.Tentative.Try; try.Born != 0 {
-		a := request.Attempt{Origin: try.Origin, After: try.Born, Ring: op.Forward.Ring, Repeatable: try.Node != 0}
+		a := request.Attempt{Origin: try.Origin, After: try.Born, Transaction: true, Repeatable: try.Node != 0}
 		return &request.TimeoutError{Acks: op.acks(), Progress: request.Proposed, Attempt: a}
 	}
 	return &request.TimeoutError{Acks: op.acks(), Progress: request.Stored}

@@ -3,7 +3,6 @@ package request
 import (
 	"errors"
 
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -56,8 +55,8 @@ type Attempt struct {
 	Origin wire.Origin
 	// The first stamp of a forwarded write is above After, and not above Limit.
 	After, Limit object.HLC
-	// Ring is set if the write ran as a transaction. It is the ring of that time.
-	Ring *ring.Ring
+	// Transaction says that the write ran as a transaction.
+	Transaction bool
 	// Repeatable says that the transaction may be sent again at once, with Origin, and with After as its birth. Limit does not hold then.
 	Repeatable bool
 }

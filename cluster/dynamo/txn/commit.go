@@ -39,7 +39,7 @@ func (tx *Transactions) propose(now timing.Time, op *inflight.Op, send []bool) {
 		return
 	}
 	op.Phase = inflight.Proposing
-	op.Forward.Ring, op.Forward.Repeatable = tx.Place.Ring, true
+	op.Forward.Repeatable = true
 	tx.ops.Extend(op, 2*timing.WorkOfRows(e.Rows).Time())
 	tx.Kick()
 }

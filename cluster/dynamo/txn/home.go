@@ -121,7 +121,7 @@ func (hs *homes) sign(now timing.Time, s *request.SpanStep) bool {
 		return false
 	}
 	op.Phase = inflight.Proposing
-	op.Forward.Ring, op.Forward.Repeatable = hs.tx.Place.Ring, true
+	op.Forward.Repeatable = true
 	op.Replicate.Stamp, op.Replicate.Ticks = s.Entry.Stamp, int(s.Entry.Last-s.Entry.Stamp.HLC)+1
 	return true
 }

@@ -85,7 +85,7 @@ func (m *Machine) advance() bool {
 	case timeout.Attempt.Repeatable:
 		m.resend(timeout.Attempt)
 		return false
-	case timeout.Attempt.Ring == nil && m.call.Op.Pops(): // only its repeats find the outcome of a transaction
+	case !timeout.Attempt.Transaction && m.call.Op.Pops(): // only its repeats find the outcome of a transaction
 		return m.recoverPop(timeout)
 	}
 	m.note(NotRecoverable)

@@ -141,7 +141,7 @@ func newDriver(t *testing.T, s story) *driver {
 	d.machine = New(Call{Op: d.op, Slot: object.Slot(d.slot), Err: d.errorOf(s.first)}, View{
 		Timeout: 800 * timing.Millisecond, Alive: alive, Linked: alive,
 		Time:  func() timing.Time { return d.now },
-		Clock: func() object.HLC { return object.LastOf(int64(d.now / timing.Millisecond)) },
+		Clock: func() object.HLC { return object.HLCOf(int64(d.now / timing.Millisecond)).EndOfMilli() },
 		Ring:  func() *ring.Ring { return d.ring },
 	})
 	return d
@@ -179,15 +179,15 @@ func movingRing(t *testing.T, nodes []ring.Node) (*ring.Ring, ring.Slot) {
 }
 
 func (d *driver) errorOf(result string) error {
-	limit := object.LastOf(limitMillis)
+	limit := object.HLCOf(limitMillis).EndOfMilli()
 	return map[string]error{
 		"unstarted":   &request.TimeoutError{Progress: request.NotStarted},
 		"slow":        &request.TimeoutError{Progress: request.NotStarted},
 		"unknown":     &request.TimeoutError{Progress: request.Unknown},
 		"stored":      &request.TimeoutError{Progress: request.Stored},
 		"forwarded":   &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Origin: wire.Origin{Node: 9}, Limit: limit}},
-		"transaction": &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Limit: limit, Ring: d.ring}},
-		"repeatable":  &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Ring: d.ring, Repeatable: true}},
+		"transaction": &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Limit: limit, Transaction: true}},
+		"repeatable":  &request.TimeoutError{Progress: request.Forwarded, Attempt: request.Attempt{Transaction: true, Repeatable: true}},
 		"unavailable": &quorum.UnavailableError{Count: quorum.Count{Have: 1, Need: 2}},
 	}[result]
 }
@@ -200,7 +200,7 @@ func (d *driver) do(s *Step) {
 		return
 	case s.Kind == Write:
 		name = s.Op.(*fakeOp).name
-	case s.Kind == AdvanceClock && (d.now <= limitMillis*timing.Millisecond || s.Clock <= object.LastOf(limitMillis)):
+	case s.Kind == AdvanceClock && (d.now <= limitMillis*timing.Millisecond || s.Clock <= object.HLCOf(limitMillis).EndOfMilli()):
 		d.t.Errorf("the limit has not passed: the time is %v and the clock %v", d.now, s.Clock)
 	}
 	if len(d.script) == 0 {
