@@ -19,7 +19,8 @@ func ShortCursor(cursor uint64) uint64 {
 	return (cursor&broadCursor|position)>>cutBits | uint64(b)
 }
 
-// LongCursor undoes ShortCursor. A number that is no short cursor begins the scan again, because a scan may repeat keys, but must not miss any.
+// LongCursor undoes ShortCursor. Any other number that could be a position begins the scan again, because a scan may repeat keys, but
+// must not miss any. A number beyond all positions ends the scan.
 func LongCursor(short uint64) uint64 {
 	switch short / (broadCursor >> cutBits) {
 	case 0:
@@ -27,7 +28,10 @@ func LongCursor(short uint64) uint64 {
 	case 1:
 		return breadth(short & breadthMask).cursor(short << cutBits % broadCursor)
 	}
-	return 0
+	if short < 2*broadCursor {
+		return 0
+	}
+	return short
 }
 
 func splitCursor(cursor uint64) (position uint64, b breadth) {

@@ -21,7 +21,7 @@ func TestShortCursorHasFourteenDigits(t *testing.T) {
 }
 
 func TestUnknownCursorMissesNoKey(t *testing.T) {
-	for _, cursor := range []uint64{1 << 46, 1 << 52, 1<<64 - 1} {
+	for _, cursor := range []uint64{1 << 46, 1 << 52, 1<<53 - 1} {
 		if got := LongCursor(cursor); got != 0 {
 			t.Errorf("%#x continues at %#x", cursor, got)
 		}
