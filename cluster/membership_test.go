@@ -415,6 +415,17 @@ func (s *scannedStore) Scan(lo, hi []byte, fn func(key, row []byte) bool) error 
 	return s.heldStore.Scan(lo, hi, fn)
 }
 
+// holdingKeeper stops the mover in its first report, until the channel is closed. So the mover's scans do not count as those of a switch.
+type holdingKeeper chan struct{}
+
+func (holdingKeeper) Receive(object.NodeID, *wire.Ring) {}
+func (holdingKeeper) Newer(object.NodeID, ring.Epoch)   {}
+
+func (k holdingKeeper) Progress(epoch.Progress) bool {
+	<-k
+	return true
+}
+
 // With data beyond memory, one scan for each partition would hold up the requests of the new epoch for seconds.
 func TestSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
 	synctest.Test(t, testSwitchScansNoPartitionOfOtherNodes)
@@ -422,8 +433,19 @@ func TestSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
 
 func testSwitchScansNoPartitionOfOtherNodes(t *testing.T) {
 	store := &scannedStore{heldStore: newHeldStore()}
-	n := silent(t, store, 1, 0, raised)
+	keeper := make(holdingKeeper)
+	r, err := ring.Build([]ring.Node{{ID: 1, Weight: 1}, {ID: 2, Weight: 1}, {ID: 3, Weight: 1}}, ring.Options{Replicas: 1, SlotsPerPartition: 512})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := newTestNode(Options{Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, Member: &Member{Ring: r, Links: void{}, Keeper: keeper}})
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer n.Close()
+	defer close(keeper)
+	confirmTime(n)
+	saveAuditRecords(n)
 	synctest.Wait() // for the scans of the start
 	first, before := n.Ring(), store.scans.Load()
 	for id := ring.NodeID(4); id <= 5; id++ { // the second ring comes before the handover
@@ -461,12 +483,14 @@ func testSwitchScansNoPartitionAroundItsLoad(t *testing.T) {
 	first, err := d.Ring()
 	check(err)
 	store := &scannedStore{heldStore: newHeldStore()}
+	keeper := make(holdingKeeper)
 	n, err := newTestNode(Options{
 		Store: store, ID: 1, Inc: 7, SlotsPerPartition: 512, RaiseCeiling: raised,
-		Member: &Member{Ring: first, Links: void{}},
+		Member: &Member{Ring: first, Links: void{}, Keeper: keeper},
 	})
 	check(err)
 	defer n.Close()
+	defer close(keeper)
 	adopt := func(next *ring.Document) {
 		r, err := next.Ring()
 		check(err)
