@@ -67,7 +67,7 @@ search: ## fresh seeds, fuzzing, mutants, long runs (TIME=30m, root)
 
 ##@ Single checks and benchmarks
 
-lint: ## gofmt, golangci-lint with go vet, and the house rules
+lint: ## gofmt, go vet, golangci-lint and the house rules
 	@.ci/lint
 
 system: $(call target,.ci/make/system.mk,$(name)) ## run a system test: NAME=upgrade or NAME=TestGate (ARGS); NAME=list shows the suites
