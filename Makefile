@@ -56,7 +56,7 @@ clean: ## remove bin, except the log of make search
 test: ## the quick suite; it needs only Go (1 minute)
 	@.ci/test
 
-ci: ## all unit tests, linters and some system tests (12 minutes, root)
+ci: ## all unit tests, linters and some system tests (11 minutes, root)
 	@.ci/run
 
 release-check: ## the check before a release; it resumes (STAGES; 2 hours, root)

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -142,6 +143,9 @@ func causedByRestart(err error) bool {
 	if errors.As(err, &reply) {
 		code, _, _ := strings.Cut(reply.Error(), " ")
 		return code == "TIMEOUT" || code == "UNAVAILABLE" || code == "LOADING"
+	}
+	if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) { // go-redis strips the net.OpError if its HELLO fails
+		return true
 	}
 	var broken *net.OpError
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &broken) && !broken.Timeout()
