@@ -490,6 +490,7 @@ func (s *stage) begin(a *actor, text string) (*play, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.op.reads.Open = p.op.reads.Open || levels.script
 	s.requests = append(s.requests, p)
 	for _, ref := range p.op.reads.Keys {
 		if !slices.Contains(s.keys, string(ref.Name)) {

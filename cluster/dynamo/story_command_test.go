@@ -22,6 +22,7 @@ import (
 //	cluster nodes=5 replicas=3 [dcs=east,west] [inflight=n] [repair-one-in=n] [pack=bytes] [recent=n] [plain-writes]
 //	                            with plain-writes, writes take the path of expiry and eviction: they skip the register at every level
 //	a: SET k v [LEVEL | R=LEVEL W=LEVEL] [within=100ms]   begins an operation at a, 1 ms later than all before; QUORUM by default
+//	a: GET k as=script          the operation may find more keys, as a script does. So a read joins no batch. It must not be forwarded
 //	a: t1 lock k                a step of a transaction over several slots: see story_span_test.go
 //	a: home x                   a transaction for the leader to coordinate: see story_home_test.go
 //	resend #1                   repeats a transaction that has timed out, as a request with the next number

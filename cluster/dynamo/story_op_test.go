@@ -334,6 +334,7 @@ func (op *storyOp) TakeReply(reply []byte) { op.reply = string(reply) }
 type storyLevels struct {
 	read, write quorum.Choice
 	within      timing.Time
+	script      bool
 }
 
 // takeLevels takes "QUORUM", "R=ONE", "W=ALL", "within=100ms" off the end of a command. Numbers are not levels here.
@@ -345,6 +346,8 @@ func takeLevels(f []string) (storyLevels, []string, error) {
 		switch {
 		case last == quorum.Linear.String():
 			l.read, l.write = quorum.Choice{Level: quorum.Linear}, quorum.Choice{Level: quorum.Linear}
+		case last == "as=script":
+			l.script = true
 		case pair && key == "within":
 			d, err := parseTime(value)
 			if err != nil {
