@@ -23,8 +23,8 @@
 //   - An unknown key or flag is an error that names it and, where one is close,
 //     the setting that may have been meant. All errors of one start are
 //     reported together.
-//   - An unknown variable is ignored with a warning. If it may have been meant to
-//     protect the node, it is an error.
+//   - A variable that nearly names a setting is an error too. Any other unknown
+//     variable is ignored with a warning.
 //   - Config is plain data: copying it copies all of it.
 //
 // viper and YAML never leave this package, and it imports nothing else of

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/hbollon/go-edlib"
 )
 
 // The variables of rondo admin. A node ignores them.
@@ -16,45 +18,41 @@ const (
 // targetPasswordEnv belongs to the commands that write to another server. Some of them also read the settings.
 const targetPasswordEnv = envPrefix + "TO_PASSWORD"
 
-// Ignored is a RONDO_ variable that names no setting.
-type Ignored struct {
-	Variable string
-	Meant    string // the variable that may have been meant; empty: none is close
-}
+// stray is a RONDO_ variable that names no setting. Images and applications have such variables, for example RONDO_VERSION and RONDO_URL.
+type stray struct{ variable, text string }
 
-// stray is an unknown RONDO_ variable with its text, before it is decided whether to ignore it.
-type stray struct {
-	Ignored
-	text string
-}
-
-// readEnv reads the values of settings from env. Container images and their users have other variables that begin with RONDO_,
-// such as RONDO_VERSION; those are strays.
+// readEnv reads the values of settings from env, and collects the strays.
 func readEnv(env []string) (values map[string]given, strays []stray) {
 	values = map[string]given{}
 	names := map[string]string{Setting{Name: Retired}.Env(): Retired} // variable -> setting
-	known := []string{strings.TrimPrefix(fileEnv, envPrefix)}
 	for _, s := range Settings() {
 		names[s.Env()] = s.Name
-		known = append(known, strings.TrimPrefix(s.Env(), envPrefix))
 	}
 	for _, kv := range env {
 		variable, text, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(variable, envPrefix) || slices.Contains([]string{fileEnv, AddrEnv, CACertEnv, targetPasswordEnv}, variable) {
+		ofTools := slices.Contains([]string{fileEnv, AddrEnv, CACertEnv, targetPasswordEnv}, variable)
+		if !strings.HasPrefix(envSpelling(variable), envPrefix) || ofTools || serviceLink.MatchString(kv) {
 			continue
 		}
 		if name, ok := names[variable]; ok {
 			values[name] = given{text, variable}
-		} else if !isServiceLink(variable, text) {
-			s := stray{Ignored{Variable: variable}, text}
-			if meant := Closest(strings.ToUpper(strings.TrimPrefix(variable, envPrefix)), known); meant != "" {
-				s.Meant = envPrefix + meant
-			}
-			strays = append(strays, s)
+		} else {
+			strays = append(strays, stray{variable, text})
 		}
 	}
 	return values, strays
 }
+
+// envSpelling writes a name as variables are written.
+func envSpelling(name string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(strings.ToUpper(name), "-", "_"), ".", "_")
+}
+
+// serviceLink matches the variables, with their values, that Kubernetes and Docker's links put into a container for a service called rondo
+// or rondo-something. Nobody wrote them, so they are no mistake.
+var serviceLink = regexp.MustCompile(`^RONDO_(\w+_)?(` +
+	`SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT=(tcp|udp|sctp)://|PORT_[0-9]+_(TCP|UDP|SCTP)(_\w+)?=|` +
+	`NAME=/[^/]+/rondo|ENV_[^=]+=)`)
 
 // skipForeignName drops a RONDO_NAME that is no name of a node. Deployments have used that variable before it became a setting.
 func (l *Loaded) skipForeignName(fromEnv map[string]given) {
@@ -66,27 +64,15 @@ func (l *Loaded) skipForeignName(fromEnv map[string]given) {
 	}
 }
 
-// isServiceLink recognises the variables that Kubernetes puts into every
-// container of a namespace that has a Service called rondo or rondo-something.
-// Nobody wrote them, so they are no mistake.
-func isServiceLink(variable, text string) bool {
-	name := regexp.MustCompile(`^RONDO_(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$`)
-	port := regexp.MustCompile(`^RONDO_(.+_)?PORT=(tcp|udp|sctp)://`)
-	return name.MatchString(variable) || port.MatchString(variable+"="+text)
-}
-
-// strays refuses the variables that may have been meant to protect the node: if they were ignored, the node would be open
-// although its operator thinks that it is not. It ignores the others, and remembers them.
+// strays refuses the variables that were probably meant as settings, because the node would run without a value that its operator counts
+// on. It ignores the other variables, and remembers them.
 func (l *Loaded) strays(all []stray) (errs []error) {
 	for _, s := range all {
-		if protects := s.protects(l); protects != "" {
-			errs = append(errs, &Error{
-				Setting: s.Variable, Source: "environment", Unknown: true, Meant: protects,
-				Expected: "a name listed in docs/configuration.md: ignoring it might leave the node less protected than somebody thinks",
-			})
-			continue
+		if meant := s.meant(l); meant != "" {
+			errs = append(errs, &Error{Setting: s.variable, Source: "environment", Unknown: true, Meant: meant})
+		} else {
+			l.Ignored = append(l.Ignored, s.variable)
 		}
-		l.Ignored = append(l.Ignored, s.Ignored)
 	}
 	return errs
 }
@@ -94,25 +80,59 @@ func (l *Loaded) strays(all []stray) (errs []error) {
 var (
 	passwordName = regexp.MustCompile(`(^|_)(PASS|PASSWORD|PASSWD|PASSPHRASE|AUTH|SECRET)(_|$)`)
 	configName   = regexp.MustCompile(`\.(ya?ml|conf)$`)
+	userName     = regexp.MustCompile(`^[\w.@-]*$`)
 )
 
-// protects returns the setting that s may have been meant to be, if that setting keeps strangers out or the way back open, and has no
-// value from elsewhere. A configuration file may hold a password.
-func (s stray) protects(l *Loaded) string {
-	if l.File == "" && configName.MatchString(s.text) {
-		return fileEnv
+// meant returns the variable that s was probably meant to be, or "".
+func (s stray) meant(l *Loaded) string {
+	name := strings.TrimPrefix(envSpelling(s.variable), envPrefix)
+	if name == "USER" && userName.MatchString(s.text) { // the account of an image or an application, and not the list of the setting users
+		return ""
 	}
-	for _, row := range Settings() {
-		meant := row.Env() == s.Meant || row.Name == "requirepass" && passwordName.MatchString(s.Variable)
-		guards := row.Secret || strings.HasPrefix(row.Name, "tls.") || strings.HasPrefix(row.Name, "peer-tls") ||
-			row.Name == "backup.public-keys" || row.Name == "upgrade.finish"
-		if !meant || !guards || l.Source(row.Name) != "default" {
-			continue
-		}
-		// A text that the setting would not take, or that says what holds anyway, was meant for something else.
-		if c := Default(); row.Set(&c, s.text) == nil && c != Default() {
-			return row.Env()
-		}
+	if near := nearestSettings(name); len(near) > 0 {
+		// A first word fits several settings, so the value decides. A text or a path takes any value.
+		i := slices.IndexFunc(near, func(row Setting) bool {
+			return row.Kind != KindText && row.Kind != KindPath && row.Set(new(Config), s.text) == nil
+		})
+		return near[max(i, 0)].Env()
+	}
+	// A password and a file have many usual names. These may belong to an application, if the node has its own password and file.
+	switch {
+	case l.File == "" && configName.MatchString(s.text):
+		return fileEnv
+	case !IsGiven(l.Source("requirepass")) && s.text != "" && passwordName.MatchString(name):
+		return Setting{Name: "requirepass"}.Env()
 	}
 	return ""
+}
+
+// nearestSettings returns the settings that a variable's name, without its prefix, misses by the fewest mistakes.
+func nearestSettings(name string) (near []Setting) {
+	// Stricter than Closest, which only words an error: RONDO_NODES does not mean cores, and RONDO_DB does not mean dc.
+	fewest := min((len(name)+1)/4, 3)
+	for _, row := range slices.Concat(Settings(), []Setting{{Name: fileFlag, codec: codec{Kind: KindPath}}}) {
+		n := mistakes(name, envSpelling(row.Name))
+		if row.Redis != "" {
+			n = min(n, mistakes(name, envSpelling(row.Redis)))
+		}
+		switch {
+		case n < fewest:
+			near, fewest = []Setting{row}, n
+		case n == fewest:
+			near = append(near, row)
+		}
+	}
+	return near
+}
+
+// mistakes counts the edits between two names of variables. It is at most one mistake to leave out words after the first word, or to
+// append FILE or PATH, as other images allow.
+func mistakes(name, known string) int {
+	edits := edlib.OSADamerauLevenshteinDistance(name, known)
+	words, all := strings.Split(name, "_"), strings.Split(known, "_")
+	shortened := words[0] == all[0] && !slices.ContainsFunc(words, func(word string) bool { return !slices.Contains(all, word) })
+	if shortened || name == known+"_FILE" || name == known+"_PATH" {
+		return min(edits, 1, len(name)/3) // the first word of as-cache is too short for any typo
+	}
+	return edits
 }

@@ -12,19 +12,24 @@ func TestVariablesThatAreNoSettings(t *testing.T) {
 		"RONDO_SERVICE_HOST=10.0.0.1", "RONDO_SERVICE_PORT=6379", "RONDO_SERVICE_PORT_REDIS=6379", "RONDO_PORT=tcp://10.0.0.1:6379",
 		"RONDO_PORT_6379_TCP=tcp://10.0.0.1:6379", "RONDO_PORT_6379_TCP_PROTO=tcp", "RONDO_PORT_6379_TCP_PORT=6379", "RONDO_PORT_6379_TCP_ADDR=10.0.0.1",
 		"RONDO_HEADLESS_SERVICE_HOST=10.0.0.1", "RONDO_HEADLESS_PORT=tcp://10.0.0.1:6379", "RONDO_TO_PASSWORD=secret",
+		"RONDO_CACHE_SERVICE_HOST=10.0.0.1", "RONDO_ADMIN_PORT=tcp://10.0.0.1:7379", "RONDO_AUTH_SERVICE_PORT_PEER_TLS=17379",
+		// made by Docker's links
+		"RONDO_NAME=/web/rondo", "RONDO_CLUSTER_NAME=/web/rondo-cluster", "RONDO_ENV_RONDO_CONFIG=/etc/rondo.yml", "RONDO_CACHE_ENV_DB_PASSWORD=x",
 	} {
-		if l, err := Load(nil, "", []string{v}); err != nil || l.Ignored != nil {
+		if l, err := Load(nil, "", []string{v}); err != nil || l.Ignored != nil || l.Config != Default() {
 			t.Errorf("%s: %v, %v; want nothing to be said", v, err, l.Ignored)
 		}
 	}
-	for v, meant := range map[string]string{
-		"RONDO_VERSION=0.1.0": "", "RONDO_HOME=/opt/rondo": "", "RONDO_USER=rondo": "RONDO_USERS", "RONDO_LISEN=:1": "RONDO_LISTEN", "RONDO_PORT=6379": "",
-		"RONDO_PASSWORD=": "", "RONDO_TLS_REQUIRE=no": "RONDO_TLS_REQUIRED", "RONDO_CONFIG_DIR=/etc/rondo": "RONDO_CONFIG",
+	for _, v := range []string{
+		"RONDO_VERSION=0.1.0", "RONDO_HOME=/opt/rondo", "RONDO_USER=rondo", "RONDO_PORT=6379", "RONDO_PASSWORD=", "RONDO_CONFIG_DIR=/etc/rondo",
+		"RONDO_URL=redis://db1", "RONDO_HOST=db1", "RONDO_HOSTS=db1", "RONDO_NODES=3", "RONDO_DB=0", "RONDO_DATABASE=0", "RONDO_SERVER=db1",
+		"RONDO_ADDRESS=db1", "RONDO_USERNAME=app", "RONDO_CACHE_URL=redis://db1", "RONDO_ADMIN_URL=http://db1", "RONDO_IMAGE=rondo", "RONDO_TAG=1",
+		"RONDO_BIN=bin/rondo", "RONDO_MUTANT=m", "RONDO_COST_FULL=1", "RONDO_GROUPS_FULL=1", "RONDO_PAGES_ROUNDS=1", "RONDO_PEER_ANSWERER=1",
 	} {
 		l, err := Load(nil, "", []string{v})
 		name, _, _ := strings.Cut(v, "=")
-		if want := []Ignored{{name, meant}}; err != nil || !reflect.DeepEqual(l.Ignored, want) {
-			t.Errorf("%s: %v, ignored %q; want %q", v, err, l.Ignored, want)
+		if err != nil || !reflect.DeepEqual(l.Ignored, []string{name}) {
+			t.Errorf("%s: %v, ignored %q; want only a warning", v, err, l.Ignored)
 		}
 	}
 }
@@ -39,18 +44,49 @@ func TestForeignNameIsSkipped(t *testing.T) {
 	}
 }
 
-// A node is never less protected than its variables say, because one of them is mistyped.
-func TestMistypedProtectionIsRefused(t *testing.T) {
+func TestNearMissOfEverySettingIsRefused(t *testing.T) {
+	known := map[string]bool{}
+	for _, s := range Settings() {
+		known[s.Env()] = true
+	}
+	for _, s := range Settings() {
+		variable := s.Env()
+		first, _, _ := strings.Cut(strings.TrimPrefix(variable, envPrefix), "_")
+		misses := []string{strings.ToLower(variable), variable + "X", variable + "_FILE", envPrefix + first}
+		if s.Redis != "" {
+			misses = append(misses, Setting{Name: s.Redis}.Env())
+		}
+		if len(s.Name) > 3 {
+			misses = append(misses, envPrefix+variable[len(envPrefix)+1:])
+		}
+		for _, miss := range misses {
+			_, err := Read(nil, "", []string{miss + "=" + s.Default(), "RONDO_REQUIREPASS=x"})
+			refused := err != nil && strings.Contains(err.Error(), "did you mean")
+			if !known[miss] && !refused {
+				t.Errorf("%s for %s: %v", miss, variable, err)
+			}
+		}
+	}
+}
+
+func TestRefusalNamesTheSetting(t *testing.T) {
 	file := fileWith(t, "maxclients: 50")
 	for _, tc := range []struct{ variable, meant, otherwise string }{
-		{"RONDO_REQUIRE_PASS=secret", "RONDO_REQUIREPASS", "RONDO_REQUIREPASS=x"},
+		{"RONDO_DURABILTY=always", "RONDO_DURABILITY", ""},
+		{"RONDO_APPENDFSYNC=always", "RONDO_DURABILITY", ""},
+		{"RONDO_APENDFSYNC=sometimes", "RONDO_DURABILITY", ""},
+		{"RONDO_UPGRADE=manual", "RONDO_UPGRADE_FINISH", ""},
+		{"RONDO_LOG=json", "RONDO_LOG_FORMAT", ""},
+		{"RONDO_TLS=yes", "RONDO_TLS_REQUIRED", ""},
+		{"RONDO_TLS_CA=ca.pem", "RONDO_TLS_CLIENT_CA", ""},
+		{"RONDO_REQUIRE_PASS=secret", "RONDO_REQUIREPASS", ""},
+		{"RONDO_USER=[{name: app, password: x}]", "RONDO_USERS", ""},
+		{"RONDO_GOSSIP_KEY_FILE=/run/key", "RONDO_GOSSIP_KEY", ""},
+		{"RONDO_upgrade_finish=manual", "RONDO_UPGRADE_FINISH", ""},
+		{"RONDO_cache.rows=1gb", "RONDO_CACHE_ROWS", ""},
+		{"RONDO_CONFIG_FILE=/etc/rondo", "RONDO_CONFIG", ""},
 		{"RONDO_PASSWORD=secret", "RONDO_REQUIREPASS", "RONDO_REQUIREPASS=x"},
 		{"RONDO_PASSWORD_FILE=/run/secret", "RONDO_REQUIREPASS", "RONDO_REQUIREPASS=x"},
-		{"RONDO_USER=[{name: app, password: x}]", "RONDO_USERS", "RONDO_USERS=[{name: a, password: x}]"},
-		{"RONDO_TLS_CLIENTCA=ca.pem", "RONDO_TLS_CLIENT_CA", ""},
-		{"RONDO_GOSIP_KEY=" + strings.Repeat("0f", 32), "RONDO_GOSSIP_KEY", "RONDO_GOSSIP_KEY=" + strings.Repeat("0e", 32)},
-		{"RONDO_UPGRADE_FINSH=manual", "RONDO_UPGRADE_FINISH", "RONDO_UPGRADE_FINISH=auto"},
-		{"RONDO_upgrade_finish=manual", "RONDO_UPGRADE_FINISH", ""},
 		{"RONDO_CONF=/etc/rondo.conf", "RONDO_CONFIG", "RONDO_CONFIG=" + file},
 		{"RONDO_SETTINGS=/etc/rondo.yml", "RONDO_CONFIG", "RONDO_CONFIG=" + file},
 	} {

@@ -22,7 +22,7 @@ const (
 // Loaded is a configuration together with where each value came from.
 type Loaded struct {
 	Config
-	Ignored []Ignored         // variables that are no setting
+	Ignored []string          // variables that are no setting, and resemble none
 	Skipped []error           // variables with a value that was probably meant for another program
 	Retired []*RetiredError   // the places that name a retired setting. Load refuses all except the Harmless
 	sources map[string]string // by name: "--listen", "RONDO_LISTEN", "rondo.yaml:3", SourceCache; absent: the default

@@ -39,7 +39,7 @@ type Setting struct {
 
 // Env is the name of the setting's environment variable.
 func (s Setting) Env() string {
-	return envPrefix + strings.ToUpper(strings.NewReplacer("-", "_", ".", "_").Replace(s.Name))
+	return envPrefix + envSpelling(s.Name)
 }
 
 // Default is the text of the setting's default value.

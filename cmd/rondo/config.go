@@ -107,11 +107,7 @@ func printIgnored(cmd *cobra.Command, l conf.Loaded) {
 	for _, reason := range l.Skipped {
 		cmd.PrintErrln("rondo: a variable is ignored:", reason)
 	}
-	for _, v := range l.Ignored {
-		text := v.Variable + " is no setting and is ignored"
-		if v.Meant != "" {
-			text += fmt.Sprintf("; did you mean %q?", v.Meant)
-		}
-		cmd.PrintErrln("rondo: " + text)
+	for _, variable := range l.Ignored {
+		cmd.PrintErrln("rondo:", variable, "is no setting and is ignored")
 	}
 }

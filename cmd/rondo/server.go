@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,8 +88,8 @@ func serve(ctx context.Context, l conf.Loaded, reload func() (conf.Config, error
 	for _, reason := range l.Skipped {
 		log.Warn("a variable is ignored", "reason", reason)
 	}
-	for _, v := range l.Ignored {
-		log.Warn("a variable is no setting and is ignored", "variable", v.Variable, "meant", cmp.Or(v.Meant, "unknown"))
+	for _, variable := range l.Ignored {
+		log.Warn("a variable is no setting and is ignored", "variable", variable)
 	}
 
 	cfg, lender := node.LimitMemory(l, cfg, p.Env, log.Logger)

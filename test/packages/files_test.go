@@ -36,7 +36,7 @@ func TestConfigurationLoads(t *testing.T) {
 	}
 }
 
-// A node only warns about a variable that is no setting.
+// A node only warns about a variable that resembles no setting.
 func TestVariablesAreSettings(t *testing.T) {
 	known := map[string]bool{"RONDO_CONFIG": true, "RONDO_CACERT": true} // the second is for rondo admin
 	for _, s := range conf.Settings() {
