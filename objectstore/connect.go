@@ -213,7 +213,7 @@ func (b *Bucket) explain(err error) error {
 		return TransientError{Cause: fmt.Errorf("the S3 server throttles requests (%s): check its limits, and its other clients", code)}
 	case mayPass(status, code):
 		return TransientError{Cause: fmt.Errorf("the S3 server fails (%s): check its log and its free disk space", code)}
-	case retainedCode.MatchString(code):
+	case status == http.StatusUnavailableForLegalReasons || retainedCode.MatchString(code):
 		return fmt.Errorf("%w (%s)", ErrRetained, code)
 	case strings.HasPrefix(code, "KMS."):
 		return fmt.Errorf("the S3 server cannot use the KMS key (%s): check that the key exists in the bucket's region, is enabled, "+

@@ -40,6 +40,8 @@ func TestErrorsNameTheCauseAndNoSetting(t *testing.T) {
 		{401, "Unauthorized", "check the access key"}, {400, "IllegalLocationConstraintException", "check backup.region"},
 		{400, "KMS.DisabledException", "kms:Decrypt"}, {403, "InvalidObjectState", ErrArchived.Error()},
 		{403, "RetentionPolicyNotMet", ErrRetained.Error()}, {400, "SomethingNew", "(SomethingNew): look up that code"},
+		{451, "InvalidRequestForLegalReasons", ErrRetained.Error()},
+		{409, "ObjectLockedByBucketPolicy", ErrRetained.Error()}, {403, "RetentionRuleViolation", ErrRetained.Error()},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			t.Parallel() // some errors are retried

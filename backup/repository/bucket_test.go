@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/backup/archive"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/objectstore"
 	"github.com/rondokv/rondo/test/storetest"
 )
@@ -232,4 +233,27 @@ func TestBackupAfterALostSegmentBeginsARange(t *testing.T) {
 			wantRestore(t, r, Query{}, "d.")
 		})
 	}
+}
+
+// slowBatches takes a second for each batch.
+type slowBatches struct{ objectstore.Store }
+
+func (s slowBatches) RemoveBatch(ctx context.Context, keys []string) []string {
+	time.Sleep(time.Second)
+	return s.Store.RemoveBatch(ctx, keys)
+}
+
+func TestPruneDeletesTheSegmentsOfSeveralNodesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := inMemory()
+		for node := range object.NodeID(3) {
+			newNamesake(t, r, "a", node+1).upload("abcd")
+		}
+		time.Sleep(time.Hour)
+		r.store = slowBatches{r.store}
+		began := time.Now()
+		if p := must(r.Prune(t.Context(), Policy{})); p.Files != 12 || time.Since(began) != time.Second {
+			t.Errorf("the prune has deleted %d segments in %v", p.Files, time.Since(began))
+		}
+	})
 }

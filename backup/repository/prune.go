@@ -64,10 +64,8 @@ func (r *Repository) Prune(ctx context.Context, p Policy) (Pruned, error) {
 		return Pruned{}, err
 	}
 	// No present or future backup needs the rest. It can take hours, so it holds no marker, and no backup waits for it.
-	for _, unused := range plan.segments {
-		if err := r.pruneSegments(ctx, &plan, unused, p.DryRun); err != nil {
-			return Pruned{}, err
-		}
+	if err := r.pruneSegments(ctx, &plan, p.DryRun); err != nil {
+		return Pruned{}, err
 	}
 	if !p.DryRun {
 		r.removeRetired(ctx, plan.markers)
@@ -191,7 +189,7 @@ type prunePlan struct {
 	marks     []string         // keys
 	rangeless []Backup         // see endRange
 	catalogs  []string         // keys
-	segments  []unusedSegments
+	segments  []*unusedSegments
 	markers   map[string]pruneMarker // of all prunes
 
 	refusal error // the bucket retains a finished backup that the policy has selected

@@ -145,45 +145,61 @@ func (a *Archive) firstKept(ctx context.Context, st stream, from object.HLC) (ui
 
 func (r *Repository) addUnusedSegments(ctx context.Context, plan *prunePlan, a *Archive, now time.Time) error {
 	nodes, err := r.listedNodes(ctx, a.Ring) // an omitted segment only makes the prune keep more
+	if err != nil {
+		return err
+	}
 	from := a.neededFrom(plan.Kept)
-	for i := 0; i < len(nodes) && err == nil; i++ {
-		unused := unusedSegments{stream: stream{r, a.Ring, nodes[i], a.timeline.Segments[nodes[i]]}}
-		if unused.firstKept, err = a.firstKept(ctx, unused.stream, from); from == archive.Forever {
+	var found []*unusedSegments
+	for _, node := range nodes {
+		unused := &unusedSegments{stream: stream{r, a.Ring, node, a.timeline.Segments[node]}}
+		if from == archive.Forever {
 			unused.storedBefore = now.Add(-unclaimedAge)
 		}
-		plan.segments = append(plan.segments, unused)
+		found = append(found, unused)
 	}
-	return err
+	plan.segments = append(plan.segments, found...)
+	return each(ctx, found, func(ctx context.Context, u *unusedSegments) (err error) {
+		u.firstKept, err = a.firstKept(ctx, u.stream, from)
+		return err
+	})
 }
 
 // addUsedMarks adds the marked segments of a cluster to used, unless the plan deletes them.
 func (r *Repository) addUsedMarks(ctx context.Context, plan *prunePlan, ring string, marked, used map[string]bool) error {
 	damaged, err := r.markedSegments(ctx, ring, marked)
 	for _, s := range damaged {
-		keeps := func(u unusedSegments) bool { return u.ring == ring && u.node == s.Node && s.Number >= u.firstKept }
+		keeps := func(u *unusedSegments) bool { return u.ring == ring && u.node == s.Node && s.Number >= u.firstKept }
 		used[s.Sum] = used[s.Sum] || slices.ContainsFunc(plan.segments, keeps)
 	}
 	return err
 }
 
-// pruneSegments counts and deletes unused segments, page by page.
-func (r *Repository) pruneSegments(ctx context.Context, plan *prunePlan, u unusedSegments, dryRun bool) error {
-	list := func(fn func(objectstore.Entry) error) error {
-		return u.listOnce(ctx, 1, func(s archive.Segment) error {
-			if s.Number >= u.firstKept || !u.storedBefore.IsZero() && s.StoredMillis >= u.storedBefore.UnixMilli() {
-				return errEnough
+// pruneSegments counts and deletes unused segments. The pages of one node follow each other, so it works on several nodes at once.
+func (r *Repository) pruneSegments(ctx context.Context, plan *prunePlan, dryRun bool) error {
+	var mu sync.Mutex
+	return each(ctx, plan.segments, func(ctx context.Context, u *unusedSegments) error {
+		list := func(fn func(objectstore.Entry) error) error { return u.entries(ctx, fn) }
+		return inBatches(list, func(batch []objectstore.Entry) (err error) {
+			if !dryRun {
+				batch, err = r.removeOld(ctx, batch)
 			}
-			return fn(objectstore.Entry{Key: segmentKey(u.ring, s), Size: s.Bytes, Modified: time.UnixMilli(s.StoredMillis)})
+			mu.Lock()
+			defer mu.Unlock()
+			for _, e := range batch {
+				plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+e.Size
+			}
+			return err
 		})
-	}
-	return inBatches(list, func(batch []objectstore.Entry) (err error) {
-		if !dryRun {
-			batch, err = r.removeOld(ctx, batch)
+	})
+}
+
+// entries calls fn for each unused segment, oldest first.
+func (u *unusedSegments) entries(ctx context.Context, fn func(objectstore.Entry) error) error {
+	return u.listOnce(ctx, 1, func(s archive.Segment) error {
+		if s.Number >= u.firstKept || !u.storedBefore.IsZero() && s.StoredMillis >= u.storedBefore.UnixMilli() {
+			return errEnough
 		}
-		for _, e := range batch {
-			plan.Files, plan.Bytes = plan.Files+1, plan.Bytes+e.Size
-		}
-		return err
+		return fn(objectstore.Entry{Key: segmentKey(u.ring, s), Size: s.Bytes, Modified: time.UnixMilli(s.StoredMillis)})
 	})
 }
 

@@ -157,29 +157,24 @@ func (r *Repository) remove(ctx context.Context, key string) error {
 func (r *Repository) removeAll(ctx context.Context, keys []string, own *marker) (retained map[string]bool, _ error) {
 	var mu sync.Mutex
 	retained = map[string]bool{}
-	for batch := range slices.Chunk(keys, objectstore.BatchKeys) {
-		err := own.whileHeld(ctx, func(ctx context.Context) error {
-			batch = r.store.RemoveBatch(ctx, batch)
+	batch := func(ctx context.Context, keys []string) (left []string, err error) {
+		err = own.whileHeld(ctx, func(ctx context.Context) error {
+			left = r.store.RemoveBatch(ctx, keys)
 			return nil
 		})
-		if err != nil {
-			return nil, err
-		}
-		err = each(ctx, batch, func(ctx context.Context, key string) error {
-			err := own.whileHeld(ctx, func(ctx context.Context) error { return r.remove(ctx, key) })
-			if !errors.Is(err, objectstore.ErrRetained) {
-				return err
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			retained[key] = true
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
+		return left, err
 	}
-	return retained, nil
+	single := func(ctx context.Context, key string) error {
+		err := own.whileHeld(ctx, func(ctx context.Context) error { return r.remove(ctx, key) })
+		if !errors.Is(err, objectstore.ErrRetained) {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		retained[key] = true
+		return nil
+	}
+	return retained, objectstore.Remover{Batch: batch, Single: single}.RemoveAll(ctx, keys)
 }
 
 // removeOld deletes the objects that the bucket does not retain, and returns them. It begins with the oldest object: if the bucket

@@ -126,9 +126,9 @@ func (c *client) List(ctx context.Context, dir string) ([]string, error) {
 	return keys, nil
 }
 
-func (c *client) Remove(ctx context.Context, key string) error {
+func (c *client) Remove(ctx context.Context, keys ...string) error {
 	c.deletes.Add(1)
-	return c.call(ctx, putTimeout, func(ctx context.Context) error { return c.objects.Remove(ctx, key) })
+	return c.call(ctx, putTimeout, func(ctx context.Context) error { return c.objects.Remove(ctx, keys...) })
 }
 
 func (c *client) Sweep(ctx context.Context, dir string) error {
@@ -242,8 +242,8 @@ type Objects interface {
 	ReadAt(ctx context.Context, key string, p []byte, offset int64) error
 	// List returns the whole keys below dir, in any order.
 	List(ctx context.Context, dir string) ([]string, error)
-	// Remove succeeds if there is no such key.
-	Remove(ctx context.Context, key string) error
+	// Remove deletes keys in any order, with one request if the storage allows that. An absent key is no error.
+	Remove(ctx context.Context, keys ...string) error
 	// Sweep deletes the remains of interrupted Puts below dir. REQUIRES: no Put below dir is under way.
 	Sweep(ctx context.Context, dir string) error
 }

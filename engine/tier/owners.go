@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/sync/errgroup"
 )
 
 // Owner is a store that keeps objects in a location.
@@ -138,20 +137,20 @@ func listObjects(ctx context.Context, objects Objects, store string) (map[Object
 	return all, err
 }
 
-const concurrentDeletes = 8
+// removeBatch limits the keys of one Remove, which must end within putTimeout even if the storage deletes them one by one.
+const removeBatch = 100
 
 func removeObjects(ctx context.Context, objects Objects, store string, ids map[ObjectID]bool) error {
-	g, running := errgroup.WithContext(ctx)
-	g.SetLimit(concurrentDeletes)
+	keys := make([]string, 0, len(ids))
 	for id := range ids {
-		g.Go(func() error {
-			if running.Err() != nil {
-				return context.Cause(running)
-			}
-			return objects.Remove(ctx, objectKey(store, id))
-		})
+		keys = append(keys, objectKey(store, id))
 	}
-	return g.Wait()
+	for batch := range slices.Chunk(keys, removeBatch) {
+		if err := objects.Remove(ctx, batch...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // IdleAfter is the age of an owner record at which its node has stopped uploading, even if its clock is a minute off.

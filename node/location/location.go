@@ -142,8 +142,18 @@ func (l *Location) Usage(ctx context.Context, store string) (objects int, bytes 
 }
 
 // Remove implements tier.Objects.
-func (l *Location) Remove(ctx context.Context, key string) error {
-	return l.do(ctx, func() error { return l.driver.Remove(ctx, key) })
+func (l *Location) Remove(ctx context.Context, keys ...string) error {
+	batch := func(ctx context.Context, keys []string) (left []string, err error) {
+		err = l.do(ctx, func() error {
+			left = l.driver.RemoveBatch(ctx, keys)
+			return nil
+		})
+		return left, err
+	}
+	single := func(ctx context.Context, key string) error {
+		return l.do(ctx, func() error { return l.driver.Remove(ctx, key) })
+	}
+	return objectstore.Remover{Batch: batch, Single: single}.RemoveAll(ctx, keys)
 }
 
 // Sweep implements tier.Objects. In a directory it also deletes the unfinished owner records of the same store.

@@ -216,3 +216,17 @@ func TestConcurrentReadsReuseConnections(t *testing.T) {
 		t.Errorf("%d connections for %d readers", connections.Load(), readers)
 	}
 }
+
+func TestSeveralKeysTakeOneRequest(t *testing.T) {
+	var requests atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		_, _ = io.WriteString(w, "<DeleteResult><Deleted><Key>a</Key></Deleted><Deleted><Key>b</Key></Deleted></DeleteResult>")
+	}))
+	defer server.Close()
+	l := open(t, "s3://bucket", Options{S3: objectstore.Options{Endpoint: server.URL, Region: "r", AccessKey: "a", SecretKey: "s"}})
+	check(t, l.Remove(t.Context(), "a", "b"))
+	if requests.Load() != 1 {
+		t.Errorf("%d requests", requests.Load())
+	}
+}

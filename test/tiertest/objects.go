@@ -130,7 +130,14 @@ func (o *Objects) List(_ context.Context, dir string) ([]string, error) {
 }
 
 // Remove implements tier.Objects.
-func (o *Objects) Remove(_ context.Context, key string) error { return o.set(key, nil) }
+func (o *Objects) Remove(_ context.Context, keys ...string) error {
+	for _, key := range keys {
+		if err := o.set(key, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // Sweep implements tier.Objects. A Put in memory leaves no remains.
 func (o *Objects) Sweep(context.Context, string) error { return o.fault() }
