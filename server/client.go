@@ -82,7 +82,8 @@ func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 			b = info.appendLine(b)
 		}
 	}
-	return resp.Verbatim(string(append(b, ClientsOf(s.srv).askPeers(s, args).Lines...)))
+	peers, _ := s.askPeers(args) // a listing must work while a node is down
+	return resp.Verbatim(string(append(b, peers.Lines...)))
 }
 
 func (s *Server) hasUser(name string) bool { return s.users.Get(name) != nil }
@@ -103,8 +104,13 @@ func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		killed++
 		s.disconnect(o)
 	}
-	if !isOldKill(args) || killed == 0 { // the old form means one connection, and another node may have a client at the same address
-		killed += ClientsOf(s.srv).killAtPeers(s, &f, args)
+	if f.isExhausted(killed) {
+		return killReply(args, killed)
+	}
+	peers, missed := s.askPeers(args)
+	killed += peers.Count
+	if len(missed) > 0 && !f.isExhausted(killed) {
+		return resp.MissedNodes(fmt.Sprintf("connections closed on the other nodes: %d", killed), missed).Value()
 	}
 	return killReply(args, killed)
 }
@@ -178,33 +184,6 @@ func parseTimeout(arg []byte) (int64, resp.Error) {
 	return ms, ""
 }
 
-// maxPause bounds CLIENT PAUSE to 100 years, so that sums of times cannot overflow.
-const maxPause = 100 * 365 * 24 * time.Hour
-
-func clientPause(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	writesOnly := false
-	switch {
-	case len(args) > 4:
-		return resp.SubcommandSyntax(args[0], args[1]).Value()
-	case len(args) == 4 && resp.EqualFold(args[3], "write"):
-		writesOnly = true
-	case len(args) == 4 && !resp.EqualFold(args[3], "all"):
-		return resp.ErrPauseMode.Value()
-	}
-	ms, bad := parseTimeout(args[2])
-	if bad != "" {
-		return bad.Value()
-	}
-	pause := time.Duration(min(ms, maxPause.Milliseconds())) * time.Millisecond
-	s.srv.pause.set(s.srv.nanos()+int64(pause), writesOnly)
-	return resp.OK()
-}
-
-func clientUnpause(s *session, _ *resp.Command, _ [][]byte) resp.Value {
-	s.srv.pause.clear()
-	return resp.OK()
-}
-
 // clientUnblock ends the wait of another client's command. CLIENT PAUSE does not count as one.
 func clientUnblock(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	id, fail, bad := parseUnblock(args)
@@ -213,7 +192,8 @@ func clientUnblock(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	o := s.srv.sessions.find(id)
 	if o == nil {
-		return resp.Int(ClientsOf(s.srv).askPeers(s, args).Count)
+		peers, _ := s.askPeers(args) // the reply 0 is true, whichever nodes were missed
+		return resp.Int(peers.Count)
 	}
 	if o.blocked.unblock(fail) {
 		return resp.Int(1)
@@ -388,7 +368,11 @@ func (c *clientInfo) kind() string {
 type clientFilter struct {
 	tests  map[string]clientTest // by the name of the filter: the last of a name counts
 	skipMe bool
+	named  int // how many connections the filter names by id or address; 0: it may select any number
 }
+
+// isExhausted reports whether so many connections were found that the filter can select no further connection.
+func (f *clientFilter) isExhausted(found int64) bool { return f.named > 0 && found >= int64(f.named) }
 
 type clientTest func(c *clientInfo) bool
 
@@ -404,7 +388,7 @@ func (f *clientFilter) matches(c *clientInfo, self int64) bool {
 
 // addressFilter is the filter of CLIENT KILL in its old form.
 func addressFilter(addr string) clientFilter {
-	return clientFilter{tests: map[string]clientTest{"addr": func(c *clientInfo) bool { return c.addr == addr }}}
+	return clientFilter{named: 1, tests: map[string]clientTest{"addr": func(c *clientInfo) bool { return c.addr == addr }}}
 }
 
 // filterParser reads the filters of one command.
@@ -431,6 +415,9 @@ func (p filterParser) parse(args [][]byte) (clientFilter, resp.Error) {
 			}
 		case name == "id":
 			test, used, bad = p.ids(args)
+			if !negated {
+				f.named = used - 1
+			}
 		case word == "maxage", word == "idle":
 			test, bad = ageTest(word, args[1])
 		default:

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"net"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
@@ -11,13 +14,19 @@ import (
 // clientPageBytes ends a page of another node's CLIENT LIST, so that a long list does not hold up the link to that node.
 const clientPageBytes = 256 << 10
 
-// ClientQuery is a CLIENT LIST, CLIENT KILL or CLIENT UNBLOCK that a client has sent to another node. That node has
+// ClientQuery is a CLIENT LIST, KILL, UNBLOCK, PAUSE or UNPAUSE that a client has sent to another node. That node has
 // checked the user's rights. The JSON is on the wire.
 type ClientQuery struct {
 	Args  [][]byte `json:"args"`            // the whole command
 	After int64    `json:"after,omitempty"` // ClientAnswer.Next of the previous page
-	// AllPorts makes a CLIENT KILL cover all clients, and not only the clients of Options.Tracked.
-	AllPorts bool `json:"all_ports,omitempty"`
+}
+
+// Wait returns how long the asked node may wait before it answers.
+func (q ClientQuery) Wait() time.Duration {
+	if len(q.Args) > 1 && resp.EqualFold(q.Args[1], "pause") {
+		return pauseWait
+	}
+	return 0
 }
 
 // ClientAnswer is the result of a ClientQuery. The JSON is on the wire.
@@ -27,29 +36,37 @@ type ClientAnswer struct {
 	Next  int64  `json:"next,omitempty"`  // 0: this is the last page
 }
 
+// askPeers runs a CLIENT command on the other nodes, if the client takes the cluster for one server. missed has the addresses of the
+// nodes that have not confirmed the command.
+func (s *session) askPeers(args [][]byte) (sum ClientAnswer, missed []string) {
+	if s.port != plainMode || s.srv.opt.AskPeers == nil {
+		return sum, nil
+	}
+	t := s.srv.topology()
+	sum, confirmed := s.srv.opt.AskPeers(ClientQuery{Args: args})
+	for i, m := range t.Members {
+		if i != int(t.SelfIndex) && !slices.Contains(confirmed, m.Node) {
+			missed = append(missed, net.JoinHostPort(m.Host, strconv.Itoa(m.Port)))
+		}
+	}
+	return sum, missed
+}
+
+// repeatAtPeers is askPeers for a command that replies OK. It returns the reply.
+func (s *session) repeatAtPeers(args [][]byte) resp.Value {
+	if _, missed := s.askPeers(args); len(missed) > 0 {
+		return resp.MissedNodes("done on the other nodes", missed).Value()
+	}
+	return resp.OK()
+}
+
 // Clients runs CLIENT commands for other nodes, and for ports that another package serves. Any goroutine may use it.
 type Clients struct{ srv *Server }
 
 // ClientsOf returns the clients of a server.
 func ClientsOf(s *Server) Clients { return Clients{s} }
 
-// askPeers runs a client's CLIENT command on the other nodes, if the client takes them all for one server.
-func (c Clients) askPeers(s *session, args [][]byte) ClientAnswer {
-	if !s.shared {
-		return ClientAnswer{}
-	}
-	return c.srv.opt.AskPeers(ClientQuery{Args: args})
-}
-
-// killAtPeers is askPeers for CLIENT KILL. A user belongs to the whole cluster, so outside the cluster port that filter covers every node.
-func (c Clients) killAtPeers(s *session, f *clientFilter, args [][]byte) int64 {
-	if f.tests["user"] == nil || s.port != plainMode || c.srv.opt.AskPeers == nil {
-		return c.askPeers(s, args).Count
-	}
-	return c.srv.opt.AskPeers(ClientQuery{Args: args, AllPorts: true}).Count
-}
-
-// Answer runs a query on the clients that it covers. The error is the resp.Error of a malformed command.
+// Answer runs a query on all clients of this node. The error is a resp.Error.
 func (c Clients) Answer(q ClientQuery) (ClientAnswer, error) {
 	if len(q.Args) < 2 {
 		return ClientAnswer{}, resp.ErrSyntax
@@ -64,6 +81,10 @@ func (c Clients) Answer(q ClientQuery) (ClientAnswer, error) {
 		a.Count, bad = c.kill(parser, q)
 	case "unblock":
 		a.Count, bad = c.unblock(q.Args)
+	case "pause":
+		bad = c.srv.pauseClients(q.Args)
+	case "unpause":
+		c.srv.pause.clear()
 	default:
 		bad = resp.UnknownSubcommand(q.Args[0], q.Args[1])
 	}
@@ -79,7 +100,7 @@ func (c Clients) list(p filterParser, q ClientQuery) (a ClientAnswer, bad resp.E
 		return a, bad
 	}
 	for _, o := range c.srv.sessions.shown() {
-		if !o.shared || o.id <= q.After {
+		if o.id <= q.After {
 			continue
 		}
 		info := o.describe()
@@ -101,7 +122,7 @@ func (c Clients) kill(p filterParser, q ClientQuery) (killed int64, bad resp.Err
 	}
 	for _, o := range c.srv.sessions.shown() {
 		info := o.describe()
-		if (o.shared || q.AllPorts) && f.matches(&info, 0) {
+		if f.matches(&info, 0) {
 			o.kill()
 			killed++
 		}
@@ -114,7 +135,7 @@ func (c Clients) unblock(args [][]byte) (unblocked int64, bad resp.Error) {
 	if bad != "" {
 		return 0, bad
 	}
-	if o := c.srv.sessions.find(id); o != nil && o.shared && o.blocked.unblock(fail) {
+	if o := c.srv.sessions.find(id); o != nil && o.blocked.unblock(fail) {
 		return 1, ""
 	}
 	return 0, ""

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/routing/topology"
@@ -29,26 +30,44 @@ type sharingServer struct {
 	*servertest.Server
 	data, replica string
 	pages         atomic.Int64 // that peer has answered
+	peerDown      atomic.Bool
 }
+
+const peerID object.NodeID = 3
+
+type fixedTopology struct{ t *topology.Topology }
+
+func (f fixedTopology) Topology() *topology.Topology { return f.t }
 
 func newSharingServer(t *testing.T, peer *sharingServer) *sharingServer {
 	data, replica := servertest.Listen(t), servertest.Listen(t)
 	r := &sharingServer{data: data.Addr().String(), replica: replica.Addr().String()}
 	r.Server = servertest.NewServer(t, func(o *server.Options) {
 		o.Tracked, o.Replica = trackedPort{data}, replicaPort{trackedPort{replica}}
-		if peer != nil { // the ids of two nodes differ by their tags
-			o.Topology = topology.NewRingOfOne(1, topology.Member{Node: 2, Host: "127.0.0.1", Port: 1})
+		if peer == nil {
+			return
 		}
-		o.AskPeers = func(q server.ClientQuery) (sum server.ClientAnswer) {
-			for more := peer != nil; more; more = q.After != 0 {
+		members := []topology.Member{{Node: 2, Host: "127.0.0.1", Port: 1}, {Node: peerID, Host: "db3", Port: 6379}}
+		both, err := topology.New(topology.View{Version: 1, Self: 2, Members: members, Lists: [][]object.NodeID{{2}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Topology = fixedTopology{both} // the ids of two nodes differ by their tags
+		o.AskPeers = func(q server.ClientQuery) (sum server.ClientAnswer, confirmed []object.NodeID) {
+			for more := true; more; more = q.After != 0 {
+				if r.peerDown.Load() {
+					return sum, nil
+				}
 				a, err := server.ClientsOf(peer.Srv).Answer(q)
 				if err != nil {
-					t.Errorf("%q: %v", q.Args, err)
+					return sum, nil
 				}
 				r.pages.Add(1)
-				sum.Lines, sum.Count, q.After = append(sum.Lines, a.Lines...), sum.Count+a.Count, a.Next
+				sum.Lines = append(sum.Lines, a.Lines...)
+				sum.Count += a.Count
+				q.After = a.Next
 			}
-			return sum
+			return sum, []object.NodeID{peerID}
 		}
 	})
 	return r
@@ -62,12 +81,12 @@ func (r *sharingServer) named(addr, name string) *servertest.Client {
 
 func idOf(c *servertest.Client) string { return strconv.FormatInt(c.Do("CLIENT", "ID").Int, 10) }
 
-func TestClientCommandsReachTheTrackedPortsOfPeers(t *testing.T) {
+func TestClientCommandsReachAllPortsOfPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		far := newSharingServer(t, nil)
 		near := newSharingServer(t, far)
 		admin, local, remote := near.Dial(near.data), near.named(near.data, "worker"), far.named(far.data, "worker")
-		others := []*servertest.Client{far.named(far.ForwardAddr, "worker"), far.named(far.replica, "worker")}
+		others := []*servertest.Client{far.named(far.ForwardAddr, "worker"), far.named(far.replica, "worker"), far.named(far.ClusterAddr, "worker")}
 		remote.Do("SELECT", "3")
 		id := idOf(remote)
 
@@ -75,8 +94,8 @@ func TestClientCommandsReachTheTrackedPortsOfPeers(t *testing.T) {
 			port, filter string
 			want         int
 		}{
-			{near.data, "", 2}, {near.data, "DB 3", 1}, {near.data, "ID " + id, 1}, {near.data, "TYPE pubsub", 0},
-			{near.ForwardAddr, "", 1}, {near.replica, "", 1},
+			{near.data, "", 5}, {near.data, "DB 3", 1}, {near.data, "ID " + id, 1}, {near.data, "TYPE pubsub", 0},
+			{near.ForwardAddr, "", 5}, {near.replica, "", 5}, {near.ClusterAddr, "", 1},
 		} {
 			list := servertest.Show(near.Dial(c.port).Do(strings.Fields("CLIENT LIST " + c.filter)...))
 			if got := strings.Count(list, " name=worker "); got != c.want {
@@ -101,13 +120,13 @@ func TestClientCommandsReachTheTrackedPortsOfPeers(t *testing.T) {
 			t.Errorf("the old form of CLIENT KILL: %s", got.Str)
 		}
 		second.WantEnd()
-		if got := admin.Do("CLIENT", "KILL", "NAME", "worker").Int; got != 2 {
-			t.Errorf("%d workers were killed, want 2", got)
+		if got := admin.Do("CLIENT", "KILL", "NAME", "worker").Int; got != 5 {
+			t.Errorf("%d workers were killed, want 5", got)
 		}
 		local.WantEnd()
 		remote.WantEnd()
 		for _, c := range others {
-			c.Do("PING") // clients of a peer's other ports stay connected
+			c.WantEnd()
 		}
 	})
 }
@@ -132,6 +151,48 @@ func TestKillOfAUserReachesAllPortsOfPeers(t *testing.T) {
 	})
 }
 
+func TestPauseReachesPeersExceptFromTheClusterPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		far := newSharingServer(t, nil)
+		near := newSharingServer(t, far)
+		operator, app := near.DialForward(), far.DialForward()
+		near.DialCluster().Want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
+		app.Want(":1", "INCR", "orders")
+
+		operator.Want("OK", "CLIENT", "PAUSE", "3600000", "WRITE")
+		app.Send(servertest.Encode("INCR", "orders"))
+		synctest.Wait()
+		far.DialForward().Want(`"1"`, "GET", "orders")
+		operator.Want("OK", "CLIENT", "UNPAUSE")
+		synctest.Wait()
+		far.DialForward().Want(`"2"`, "GET", "orders")
+	})
+}
+
+func TestClientCommandsNameTheNodesThatTheyMiss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near := newSharingServer(t, newSharingServer(t, nil))
+		near.peerDown.Store(true)
+		operator := near.DialForward()
+		const missed = "-PARTIAL no confirmation from db3:6379; "
+		operator.Want(missed+"done on the other nodes", "CLIENT", "PAUSE", "3600000", "WRITE")
+		operator.Want(missed+"done on the other nodes", "CLIENT", "UNPAUSE")
+		operator.Want("OK", "SET", "k", "v")
+
+		worker := near.named(near.data, "worker")
+		if list := operator.Do("CLIENT", "LIST").Str; !strings.Contains(list, " name=worker ") {
+			t.Errorf("CLIENT LIST: %s", list)
+		}
+		operator.Want(missed+"connections closed on the other nodes: 1", "CLIENT", "KILL", "NAME", "worker")
+		worker.WantEnd()
+		operator.Want(missed+"connections closed on the other nodes: 0", "CLIENT", "KILL", "ID", "1")
+
+		// A command that has found the connection that it names has missed nothing.
+		operator.Want(":1", "CLIENT", "KILL", "ID", idOf(near.DialForward()))
+		operator.Want("OK", "CLIENT", "KILL", near.named(near.data, "last").Conn.LocalAddr().String())
+	})
+}
+
 func TestLongClientListOfAPeerHasPages(t *testing.T) {
 	far := newSharingServer(t, nil)
 	near := newSharingServer(t, far)
@@ -150,7 +211,7 @@ func TestLongClientListOfAPeerHasPages(t *testing.T) {
 
 func TestMalformedClientQueries(t *testing.T) {
 	clients := server.ClientsOf(servertest.NewServer(t).Srv)
-	for _, text := range []string{"", "CLIENT", "CLIENT KILL", "CLIENT UNBLOCK", "CLIENT UNBLOCK x", "CLIENT LIST x", "CLIENT PAUSE 1"} {
+	for _, text := range []string{"", "CLIENT", "CLIENT KILL", "CLIENT UNBLOCK", "CLIENT UNBLOCK x", "CLIENT LIST x", "CLIENT PAUSE", "CLIENT PAUSE x", "CLIENT ID"} {
 		if _, err := clients.Answer(server.ClientQuery{Args: server.ArgsOf(strings.Fields(text))}); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

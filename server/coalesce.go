@@ -32,7 +32,10 @@ func (s *session) coalesce(cmds [][][]byte) int {
 		entries = append(entries, e)
 	}
 	s.pipe.joined = entries
-	if len(entries) < 2 {
+	if len(entries) > 1 {
+		s.setWriting(true)
+	}
+	if len(entries) < 2 || s.srv.pause.on.Load() {
 		s.exec.DiscardGroup(g)
 		return 0
 	}
@@ -53,7 +56,7 @@ func (s *session) coalesce(cmds [][][]byte) int {
 // mayJoin reports whether commands have to be looked at only for what they do with keys.
 func (s *session) mayJoin() bool {
 	return s.login.Authenticated() && !s.login.Unconfirmed() && s.reply == replyOn && !s.tx.open && s.exec.Tracking == nil && !s.out.box.IsOpen() &&
-		!s.atReplica() && !s.out.gone && !s.srv.pause.on.Load() && !s.srv.monitors.Active() && !s.exec.Topology.Disputed.Has(s.db)
+		!s.atReplica() && !s.out.gone && !s.srv.monitors.Active() && !s.exec.Topology.Disputed.Has(s.db)
 }
 
 func sameKey(a, b [][]byte) bool { return len(a) > 1 && len(b) > 1 && bytes.Equal(a[1], b[1]) }

@@ -67,6 +67,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		paid -= n
 	}
 	s.answer()
+	s.setWriting(false)
 	s.out.flush()
 	s.endRouting()
 	s.out.endBatch()
@@ -146,6 +147,9 @@ func (s *session) execute(e *entry, args [][]byte) {
 			s.reject(e, args, refusal)
 			return
 		}
+	}
+	if e.write || s.tx.open {
+		s.setWriting(true)
 	}
 	if (s.srv.pause.on.Load() || e.throttled(&s.srv.opt)) && !s.heldBack(e, args) {
 		return
@@ -281,6 +285,7 @@ func (s *session) nextSilent() bool {
 func (s *session) runHandler(e *entry, args [][]byte) {
 	if !e.free {
 		s.answer()
+		s.setWriting(e.write || s.tx.open) // a pause need not wait for WAIT or SYNC
 		s.exec.Since = s.srv.nanos()
 	}
 	if s.exec.InDoubt() && (e.write || e.cmd.Publishes() || e.cmd.Name == "exec") {

@@ -6,8 +6,73 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 )
+
+const (
+	// maxPause bounds CLIENT PAUSE to 100 years, so that sums of times cannot overflow.
+	maxPause = 100 * 365 * 24 * time.Hour
+	// pauseWait is how long CLIENT PAUSE waits for the writes that a node is running.
+	pauseWait = 3 * time.Second
+)
+
+func clientPause(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	s.setWriting(false) // in EXEC, the pause would wait for itself
+	bad := s.srv.pauseClients(args)
+	if bad != "" {
+		return bad.Value()
+	}
+	return s.repeatAtPeers(args)
+}
+
+func clientUnpause(s *session, _ *resp.Command, args [][]byte) resp.Value {
+	s.srv.pause.clear()
+	return s.repeatAtPeers(args)
+}
+
+// pauseClients runs a whole CLIENT PAUSE command on this node. Unless it returns an error, no client's write takes effect during the pause.
+func (s *Server) pauseClients(args [][]byte) resp.Error {
+	writesOnly := false
+	switch {
+	case len(args) < 3 || len(args) > 4:
+		return resp.SubcommandSyntax(args[0], args[1])
+	case len(args) == 4 && resp.EqualFold(args[3], "write"):
+		writesOnly = true
+	case len(args) == 4 && !resp.EqualFold(args[3], "all"):
+		return resp.ErrPauseMode
+	}
+	ms, bad := parseTimeout(args[2])
+	if bad != "" {
+		return bad
+	}
+	now := s.nanos()
+	until := now + min(ms, maxPause.Milliseconds())*int64(time.Millisecond)
+	s.pause.set(until, writesOnly)
+	for _, o := range s.sessions.all() {
+		for o.runsWrite() && s.nanos() < until {
+			if s.nanos()-now > int64(pauseWait) {
+				return resp.ErrWriteOutlastsPause
+			}
+			time.Sleep(time.Millisecond)
+		}
+	}
+	return ""
+}
+
+// setWriting shows whether the session has unanswered writes. A write sets it before it looks at the pause. Then either the write sees
+// the pause, or pauseClients sees the write.
+func (s *session) setWriting(on bool) {
+	if s.writing.Load() != on {
+		s.writing.Store(on)
+	}
+}
+
+// runsWrite reports whether a write of the session may be under way. A session that waits looks at the pause again before it writes.
+// Any goroutine may call it.
+func (s *session) runsWrite() bool {
+	return s.writing.Load() && !s.blocked.active.Load() && !s.awaitsRate.Load()
+}
 
 // pauseGate is CLIENT PAUSE. It holds commands back until a certain time, or until a client opens it.
 type pauseGate struct {

@@ -90,7 +90,6 @@ type session struct {
 	addr    string // of the client's side
 	laddr   string // of the server's side
 	created int64  // srv.nanos
-	shared  bool   // the listener is Options.Tracked, and there is Options.AskPeers
 
 	shown  net.Listener // as in clientPort
 	probes bool         // see detectProbe
@@ -100,6 +99,7 @@ type session struct {
 	shownDB       atomic.Int32
 	blocked       blockState
 	awaitsRate    atomic.Bool
+	writing       atomic.Bool // see setWriting
 	shownTracking atomic.Pointer[tracking.Client]
 	// changesUsers: the present command may remove the session's own user, and then closes the connection itself.
 	changesUsers atomic.Bool
@@ -118,7 +118,6 @@ func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 		client.shown = p.shown
 	}
 	client.tracked = p.tracked
-	client.shared = p.tracked != nil && p.role == masterRole && s.opt.AskPeers != nil
 	if !s.sessions.add(client, s.live.Load().MaxClients) {
 		return nil, resp.ErrMaxClients
 	}

@@ -1,3 +1,3 @@
-// Package peerclients runs CLIENT LIST, CLIENT KILL and CLIENT UNBLOCK on the clients of the other nodes. Package server decides which
-// commands need that, and which clients they cover.
+// Package peerclients runs CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE on the clients of the other nodes. Package server decides which
+// commands need that.
 package peerclients

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// clientsTimeout is the wait for one page of another node's answer. Without an answer, that node's clients are left out.
+	// clientsTimeout is the wait for one page of another node's answer.
 	clientsTimeout = time.Second
 	// questionsAtOnce limits the questions under way to one node, which has few handlers for all kinds of questions. A further
 	// question waits for at most clientsTimeout.
@@ -22,6 +22,9 @@ const (
 	// overloadPause is the wait before a question that a busy node has refused is sent again.
 	overloadPause = 10 * time.Millisecond
 )
+
+// errStarting makes a starting node count as missed, because a pause would not hold its clients back.
+var errStarting = errors.New("the node is starting")
 
 // asker sends a question to another node, and waits for the answer. *ask.Exchange implements it.
 type asker interface {
@@ -46,7 +49,7 @@ func New(e *ask.Exchange, serving func() *server.Server, log *slog.Logger) *Peer
 
 func answerPeer(srv *server.Server, body []byte) ([]byte, error) {
 	if srv == nil {
-		return nil, nil
+		return nil, errStarting
 	}
 	var q server.ClientQuery
 	if err := json.Unmarshal(body, &q); err != nil {
@@ -59,25 +62,25 @@ func answerPeer(srv *server.Server, body []byte) ([]byte, error) {
 	return json.Marshal(a)
 }
 
-// Ask is server.Options.AskPeers. It asks all reachable nodes at once, and leaves out a node that fails.
-func (p *Peers) Ask(q server.ClientQuery) (sum server.ClientAnswer) {
+// Ask is server.Options.AskPeers. It asks all reachable nodes at once.
+func (p *Peers) Ask(q server.ClientQuery) (sum server.ClientAnswer, confirmed []object.NodeID) {
 	nodes := p.reachable()
-	answers := make([]server.ClientAnswer, len(nodes))
+	answers, errs := make([]server.ClientAnswer, len(nodes)), make([]error, len(nodes))
 	var asked sync.WaitGroup
 	for i, slots := range p.slotsOf(nodes) {
-		asked.Go(func() {
-			var err error
-			if answers[i], err = p.askNode(nodes[i], slots, q); err != nil {
-				p.log.Warn("a CLIENT command may have missed the clients of another node", "node", fmt.Sprintf("%016x", uint64(nodes[i])), "err", err)
-			}
-		})
+		asked.Go(func() { answers[i], errs[i] = p.askNode(nodes[i], slots, q) })
 	}
 	asked.Wait()
-	for _, a := range answers {
+	for i, a := range answers {
 		sum.Lines = append(sum.Lines, a.Lines...)
 		sum.Count += a.Count
+		if errs[i] != nil {
+			p.log.Warn("a CLIENT command may have missed the clients of another node", "node", fmt.Sprintf("%016x", uint64(nodes[i])), "err", errs[i])
+			continue
+		}
+		confirmed = append(confirmed, nodes[i])
 	}
-	return sum
+	return sum, confirmed
 }
 
 // slotsOf returns the slots of each node, and deletes the slots of all other nodes.
@@ -119,13 +122,14 @@ func (p *Peers) askNode(to object.NodeID, slots chan struct{}, q server.ClientQu
 
 func (p *Peers) askPage(to object.NodeID, q server.ClientQuery) (page server.ClientAnswer, err error) {
 	question, _ := json.Marshal(q) // bytes and numbers always encode
-	deadline := time.Now().Add(clientsTimeout)
-	body, err := p.asker.Ask(to, ask.Clients, question, clientsTimeout)
+	timeout := clientsTimeout + q.Wait()
+	deadline := time.Now().Add(timeout)
+	body, err := p.asker.Ask(to, ask.Clients, question, timeout)
 	for errors.Is(err, ask.ErrOverloaded) && time.Until(deadline) > overloadPause { // the node has not run the command
 		<-time.After(overloadPause)
 		body, err = p.asker.Ask(to, ask.Clients, question, time.Until(deadline))
 	}
-	if err == nil && len(body) > 0 { // a node that is starting answers nothing
+	if err == nil {
 		err = json.Unmarshal(body, &page)
 	}
 	return page, err

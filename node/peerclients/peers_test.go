@@ -3,6 +3,7 @@ package peerclients
 import (
 	"encoding/json"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,7 +18,7 @@ import (
 // The nodes of mixedPeers.
 const (
 	pagedNode object.NodeID = iota + 1
-	olderNode
+	garblingNode
 	hangingNode
 	deadNode
 	busyNode
@@ -36,7 +37,7 @@ func (m *mixedPeers) Ask(to object.NodeID, _ ask.Question, body []byte, timeout 
 		return json.Marshal(server.ClientAnswer{Lines: []byte("a\n"), Next: 7})
 	case to == pagedNode:
 		return json.Marshal(server.ClientAnswer{Lines: []byte("b\n"), Count: 1})
-	case to == olderNode:
+	case to == garblingNode:
 		return nil, nil
 	case to == hangingNode:
 		if n := m.hanging.Add(1); n > questionsAtOnce {
@@ -52,18 +53,22 @@ func (m *mixedPeers) Ask(to object.NodeID, _ ask.Question, body []byte, timeout 
 	return nil, ask.ErrNoAnswer
 }
 
-func TestFailedAndOlderPeersAreLeftOut(t *testing.T) {
+func TestFailedPeersAreNotConfirmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := new(mixedPeers)
 		p := &Peers{asker: nodes, log: slog.New(slog.DiscardHandler), reachable: func() []object.NodeID {
-			return []object.NodeID{pagedNode, olderNode, hangingNode, deadNode, busyNode, fullNode}
+			return []object.NodeID{pagedNode, garblingNode, hangingNode, deadNode, busyNode, fullNode}
 		}}
 		began := time.Now()
 		var clients sync.WaitGroup
 		for range 50 {
 			clients.Go(func() {
-				if got := p.Ask(server.ClientQuery{}); string(got.Lines) != "a\nb\nc\n" || got.Count != 3 {
+				got, confirmed := p.Ask(server.ClientQuery{})
+				if string(got.Lines) != "a\nb\nc\n" || got.Count != 3 {
 					t.Errorf("lines %q, count %d", got.Lines, got.Count)
+				}
+				if !slices.Equal(confirmed, []object.NodeID{pagedNode, busyNode}) {
+					t.Errorf("nodes %v have confirmed", confirmed)
 				}
 			})
 		}

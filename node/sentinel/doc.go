@@ -7,7 +7,5 @@
 // A Sentinel names the data port of a node. Only clients of Sentinel use that port, so the node can close its connections when they
 // must move, and no other client notices. Package choice has the rules, and docs/design/node.md#sentinel the reasons.
 //
-// Clients of one master are spread over the nodes, so Peers extends CLIENT LIST, KILL and UNBLOCK to the data ports of all nodes.
-//
 // Nothing is promoted or stored: every node serves every key at all times.
 package sentinel

@@ -117,7 +117,7 @@ func TestMasterShowsTheClientsOfAllNodes(t *testing.T) {
 	}
 	without(nodes, master)[0].Kill()
 	await(t, "two workers", func() bool { return listed() == 2 })
-	expect(t, admin, "CLIENT KILL NAME worker", ":2")
+	expect(t, admin, "CLIENT KILL NAME worker", "connections closed on the other nodes: 2")
 	for _, w := range workers {
 		expectClosed(t, w)
 	}

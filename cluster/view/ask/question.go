@@ -84,7 +84,7 @@ const (
 	Sentinel Question = 68
 	// Tier: JSON that may begin or end a recall -> JSON with the state of the node's storage tier
 	Tier Question = 69
-	// Clients: JSON with a CLIENT LIST, KILL or UNBLOCK -> JSON with a page of its result on the Sentinel data port; nothing if there is none
+	// Clients: JSON with a CLIENT command on other clients -> JSON with a page of its result
 	Clients Question = 70
 	// Vitals: probe the tier u8 -> full u8 | sync in ns u64 | log write in ns u64 | lag in ns u64 | sickness.Tier u8
 	Vitals Question = 80

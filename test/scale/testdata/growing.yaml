@@ -17,6 +17,10 @@
   each: 3
   reason: any node may have hints for the key
 
+- commands: [client|list, client|kill, client|unblock, client|pause, client|unpause]
+  each: 3
+  reason: any node may have clients
+
 - commands: [subscribe, psubscribe, unsubscribe, punsubscribe]
   each: 5
   reason: any node may have publishers
