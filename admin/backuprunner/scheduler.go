@@ -365,7 +365,7 @@ func (s *scheduler) prune(ctx context.Context) {
 		return
 	}
 	runner, repo, own := s.runner, s.repo, s.own
-	policy := repository.Policy{Names: refs, ChosenAt: s.view.Now, Owner: &own}
+	policy := repository.Policy{Names: refs, Owner: &own}
 	s.pruning.start(ctx, func(ctx context.Context) (result pruneResult) {
 		result.err = runner.pruneTurn.run(ctx, func(ctx context.Context) error {
 			done, err := repo.Prune(ctx, policy)

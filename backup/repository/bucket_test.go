@@ -176,11 +176,11 @@ func TestMarkersInABucketThatRefusesDeletes(t *testing.T) {
 }
 
 func TestPruneByAgeKeepsItsWindow(t *testing.T) {
-	for age, kept := range map[time.Duration]string{time.Minute: "c", 5 * time.Minute: "b c", 9 * time.Minute: "a b c"} {
+	for age, kept := range map[time.Duration]string{time.Minute: "c d", 5 * time.Minute: "b c d", 9 * time.Minute: "a b c d"} {
 		synctest.Test(t, func(t *testing.T) {
 			r := inMemory()
 			a := newArchiver(t, r, "a")
-			for _, name := range []string{"a", "b", "c"} {
+			for _, name := range []string{"a", "b", "c", "d"} {
 				a.backUp(name)
 				a.write("xy")
 			}
@@ -192,7 +192,7 @@ func TestPruneByAgeKeepsItsWindow(t *testing.T) {
 				}
 				wantRestore(t, r, Query{At: p.Earliest[0].Time}, kept[:1]+":")
 			}
-			wantRestore(t, r, Query{At: start}, kept[:1]+":")
+			wantRestore(t, r, Query{At: start}, kept[2:3]+":") // the backup before it stays, because one pause does not count
 		})
 	}
 }

@@ -145,6 +145,12 @@ func apart(archives []*Archive, backups []Backup) (all []*Archive) {
 // history is the finished backups of one line.
 type history struct{ first, last Backup }
 
+// describe returns the facts by which an operator recognises a cluster.
+func (h history) describe() string {
+	b := h.last
+	return fmt.Sprintf("the cluster %s at %s, whose newest backup is %s, made at %s", b.Cluster, b.Members[0].Client, b.Name, b.Began.UTC().Format(time.RFC3339))
+}
+
 // historiesOf returns the lines of some backups, which are sorted oldest first.
 func historiesOf(backups []Backup) (all []history) {
 	for _, b := range backups {
@@ -175,10 +181,8 @@ func (r *Repository) requireSole(lines []history, running []object.NodeID) error
 	}
 	var choices strings.Builder
 	for _, h := range lines {
-		b := h.last
-		fmt.Fprintf(&choices, "\n%s@%s  the cluster %s at %s, whose newest backup is %s, made at %s", Latest, b.Line, b.Cluster, b.Members[0].Client,
-			b.Name, b.Began.UTC().Format(time.RFC3339))
-		if linked(running, nil).Has(b) {
+		fmt.Fprintf(&choices, "\n%s@%s  %s", Latest, h.last.Line, h.describe())
+		if linked(running, nil).Has(h.last) {
 			choices.WriteString(" (this cluster)")
 		}
 	}

@@ -13,25 +13,30 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rondokv/rondo/backup/schedule"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/objectstore"
 )
 
 // Policy says which finished backups a prune deletes. With both Keep and OlderThan, a backup is deleted only if both allow it.
+// They apply to one cluster, which Owner or Cluster must name if the repository has several.
 type Policy struct {
 	Keep      int           // how many of the newest backups of each ring stay, not counting Backup.Extra; 0: not set
-	OlderThan time.Duration // 0: not set. A backup also stays if a restore to a time within this age needs it
-	Names     []string      // as for Find; they are deleted whatever the other fields say
+	OlderThan time.Duration // by schedule.Ages; 0: not set. A backup also stays if a restore to a time within this age needs it
+	Names     []string      // as for Find; they are deleted whatever Keep and OlderThan say
 	DryRun    bool          // change nothing
-	// ChosenAt, unless zero, is the time by which Names have expired. The prune fails if the storage's clock contradicts it.
-	ChosenAt time.Time
+
 	// Owner, unless nil, limits the prune to the Line of this record. There it deletes only automatic backups, and backups whose names differ
 	// from Owner.Name only in digits. Any other selected backup stays, but loses its range.
 	Owner *Backup
+	// Cluster, unless empty, limits the prune to one Line. It is a Backup.Line, or the id of any other node of that line.
+	Cluster string
+	// Caller is the cluster.name in the caller's settings, if any. A name chooses no cluster, but another name rules a cluster out.
+	Caller string
 }
 
-// maxClockLead is how far Policy.ChosenAt may be ahead of the storage's clock. S3 allows its clients the same difference.
-const maxClockLead = 15 * time.Minute
+// selectsByRule reports whether the policy can delete a finished backup that it does not name.
+func (p Policy) selectsByRule() bool { return p.Keep > 0 || p.OlderThan > 0 }
 
 // Pruned is the result of a prune.
 type Pruned struct {
@@ -92,9 +97,6 @@ func (r *Repository) pruneBackups(ctx context.Context, p Policy) (plan prunePlan
 		return plan, fmt.Errorf("%s does not list a file that was just written, so a prune is not safe there", r.location)
 	}
 	now := listed.written
-	if lead := p.ChosenAt.Sub(now); lead > maxClockLead {
-		return plan, fmt.Errorf("nothing was deleted, because the cluster's time is %v ahead of the repository's clock", lead.Round(time.Minute))
-	}
 	for id, other := range all {
 		if id != ownID && !other.retired && now.Sub(other.written) < lease {
 			return plan, fmt.Errorf("%w in %s: try again when it ends, or 2 minutes after it was killed", ErrBusy, r.location)
@@ -129,7 +131,7 @@ func (r *Repository) pruneRecords(ctx context.Context, p Policy, now time.Time, 
 			break
 		}
 		maps.Copy(spared, retained)
-		plan, err = r.planPrune(ctx, Policy{Owner: p.Owner}, now, spared) // the other selected backups are unfinished now
+		plan, err = r.planPrune(ctx, Policy{Owner: p.Owner, Cluster: p.Cluster}, now, spared) // the other selected backups are unfinished now
 	}
 	plan.Deleted = nil
 	for _, b := range selected {
@@ -201,6 +203,10 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 	if err != nil {
 		return plan, err
 	}
+	within, err := r.scopeOf(p, backupsOf(all))
+	if err != nil {
+		return plan, err
+	}
 	marked, err := r.marks(ctx)
 	if err == nil {
 		err = r.noteDamage(ctx, all, marked)
@@ -212,9 +218,12 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 	if err != nil {
 		return plan, err
 	}
-	doomed, named, reaching := p.selects(all, now), map[*stored]bool{}, p.reaching(archives, now)
+	ages := agesOf(all, now)
+	doomed, reaching := p.selects(all, ages), p.reaching(archives, ages)
+	named := map[*stored]bool{}
+	candidates := slices.DeleteFunc(slices.Clone(all), func(s *stored) bool { return p.Cluster != "" && !within.has(s.Backup) })
 	for _, name := range p.Names {
-		s, err := r.find(all, name, nil)
+		s, err := r.find(candidates, name, nil)
 		if err != nil {
 			return plan, err
 		}
@@ -223,7 +232,7 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 		}
 		named[s] = true
 	}
-	used, within := map[string]bool{}, scopeOf(p.Owner, all)
+	used := map[string]bool{}
 	for _, s := range all {
 		// Only a prune deletes this record, and no other prune is running.
 		if key := s.key(finishedName); !s.Finished && s.Damage == "" && s.lists(key) && !named[s] {
@@ -261,12 +270,29 @@ func (r *Repository) planPrune(ctx context.Context, p Policy, now time.Time, spa
 	return plan, r.addUnused(ctx, &plan, used, marked)
 }
 
+// agesOf returns the schedule.Ages of the backups of each line, by Backup.Ref. all is sorted, oldest first.
+func agesOf(all []*stored, now time.Time) map[string]time.Duration {
+	refs, made := map[string][]string{}, map[string][]time.Time{}
+	for _, s := range all {
+		refs[s.Line] = append(refs[s.Line], s.Ref())
+		made[s.Line] = append(made[s.Line], s.Began)
+	}
+	ages := map[string]time.Duration{}
+	for line := range made {
+		for i, age := range schedule.Ages(made[line], now) {
+			ages[refs[line][i]] = age
+		}
+	}
+	return ages
+}
+
 // reaching returns the refs of the backups that the times within OlderThan need: of each cluster, back to the newest backup before that age.
-func (p Policy) reaching(archives []*Archive, now time.Time) map[string]bool {
-	refs, start := map[string]bool{}, now.Add(-p.OlderThan)
+func (p Policy) reaching(archives []*Archive, ages map[string]time.Duration) map[string]bool {
+	refs := map[string]bool{}
 	for i := 0; i < len(archives) && p.OlderThan > 0; i++ {
 		a := archives[i]
 		for _, b := range slices.Backward(a.Bases) {
+			start := b.Began.Add(ages[b.Ref()] - p.OlderThan)     // of the window, by the clock that has made the backup
 			late := a.Live && slices.Contains(a.growing, b.Taken) // its nodes may still report these times
 			if b.end.Time().Before(start) && !late {
 				continue
@@ -289,7 +315,7 @@ func (plan *prunePlan) addEarliest(a *Archive) {
 }
 
 // selects returns the backups that the policy deletes, apart from its names. all is sorted, oldest first.
-func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
+func (p Policy) selects(all []*stored, ages map[string]time.Duration) map[*stored]bool {
 	doomed := map[*stored]bool{}
 	newer, hasAny, hasWhole := map[string]int{}, map[string]bool{}, map[string]bool{} // by cluster
 	for _, s := range slices.Backward(all) {
@@ -301,8 +327,9 @@ func (p Policy) selects(all []*stored, now time.Time) map[*stored]bool {
 		// The last backup stays, and so does the last backup that has all members and no known damage.
 		whole := len(s.Missing) == 0 && s.Damage == ""
 		protected := !hasAny[cluster] || whole && !hasWhole[cluster]
-		expired := newer[cluster] >= p.Keep && (p.OlderThan == 0 || now.Sub(s.Began) > p.OlderThan)
-		doomed[s] = (p.Keep > 0 || p.OlderThan > 0) && expired && !protected && !s.busy
+		expired := newer[cluster] >= p.Keep && (p.OlderThan == 0 || ages[s.Ref()] > p.OlderThan)
+		stays := protected || s.busy
+		doomed[s] = p.selectsByRule() && expired && !stays
 		if !s.Extra {
 			newer[cluster]++
 		}

@@ -24,8 +24,8 @@ func TestPrunePolicy(t *testing.T) {
 		{Policy{Keep: 3}, "a1 dead"},
 		{Policy{Keep: 1}, "a1 a2 dead"}, // a4 lacks a member, so a3 stays
 		{Policy{OlderThan: time.Second}, "a1 a2 dead"},
-		{Policy{OlderThan: 4*day + time.Hour}, "a1 dead"},
-		{Policy{Keep: 1, OlderThan: 4*day + time.Hour}, "a1 dead"},
+		{Policy{OlderThan: 3*day + time.Hour}, "a1 dead"},
+		{Policy{Keep: 1, OlderThan: 3*day + time.Hour}, "a1 dead"},
 		{Policy{Keep: 4, OlderThan: time.Second}, "dead"},
 		{Policy{Names: []string{"b1", "a4"}}, "b1 a4 dead"},
 	} {
@@ -70,18 +70,56 @@ func TestExtraBackupsDoNotShortenTheHistory(t *testing.T) {
 	})
 }
 
-func TestPruneDistrustsAClockThatIsAhead(t *testing.T) {
+func TestClockJumpExpiresNoBackup(t *testing.T) {
+	const day, year = 24 * time.Hour, 365 * 24 * time.Hour
+	for name, c := range map[string]struct{ nodeLead, storageLead time.Duration }{
+		"no jump": {}, "the storage": {0, year}, "the node": {year, 0}, "one machine": {year, year}, "backwards": {-year, -year},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := inMemory()
+			for i := range 8 {
+				b := record("a", fmt.Sprint(i), 1)
+				if i >= 6 {
+					b.Began = b.Began.Add(c.nodeLead)
+				}
+				save(t, r, b)
+				time.Sleep(day)
+			}
+			plan := must(r.planPrune(t.Context(), Policy{OlderThan: 5*day + time.Hour}, time.Now().Add(c.storageLead), nil))
+			if got := names(plan.Deleted); !strings.HasPrefix("0 1", got) || name == "no jump" && got != "0 1" {
+				t.Errorf("%s: the prune deletes %q", name, got)
+			}
+		})
+	}
+}
+
+func TestPruneNeverChoosesAmongClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := inMemory()
-		save(t, r, record("a", "old", 1), "old")
-		p := Policy{Names: []string{"old"}, ChosenAt: time.Now().Add(time.Hour)}
-		if _, err := r.Prune(t.Context(), p); err == nil || len(must(r.List(t.Context()))) != 1 {
-			t.Fatalf("the prune has not refused: %v", err)
+		ctx, r := t.Context(), inMemory()
+		shop, blog := newNamesake(t, r, "same", 1), newNamesake(t, r, "same", 2)
+		for _, name := range []string{"year-end", "monday", "tuesday"} {
+			shop.save(name)
 		}
-		time.Sleep(time.Hour)
-		if got := names(must(r.Prune(t.Context(), p)).Deleted); got != "old" {
-			t.Errorf("deleted %q", got)
+		_, err := r.Prune(ctx, Policy{Keep: 1, Caller: "blog"})
+		wantError(t, err, "no backup of a cluster named blog")
+
+		blog.report.Ring = "other" // so that it may repeat a name
+		for _, name := range []string{"sunday", "monday", "nightly-1", "nightly-2"} {
+			blog.save(name)
 		}
+		for _, p := range []Policy{
+			{Keep: 1}, {Keep: 1, DryRun: true}, {OlderThan: time.Second}, {Keep: 1, Caller: "rondo"}, {Keep: 1, Names: []string{"sunday"}},
+			{Keep: 1, Cluster: "rondo"}, {Keep: 1, Cluster: hexID(3)},
+		} {
+			_, err := r.Prune(ctx, p)
+			wantError(t, err, "--cluster "+hexID(2))
+		}
+		_, err = r.Prune(ctx, Policy{Cluster: hexID(2), Names: []string{"year-end"}})
+		wantError(t, err, "no backup named")
+		must(r.Prune(ctx, Policy{Cluster: hexID(2), Names: []string{"monday"}}))
+		wantWhole(t, r, "year-end monday tuesday sunday nightly-1 nightly-2")
+		must(r.Prune(ctx, Policy{Cluster: hexID(2), Keep: 1}))
+		wantWhole(t, r, "year-end monday tuesday nightly-2")
 	})
 }
 

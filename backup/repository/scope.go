@@ -1,25 +1,52 @@
 package repository
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/rondokv/rondo/backup/archive"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // scope is the part of a repository that a prune may change. The zero scope is the whole repository.
 type scope struct {
 	line    Line
-	pattern string // see patternOf; empty: only automatic backups are deleted
+	owned   bool   // of the finished backups, only those that are automatic or have the pattern are deleted
+	pattern string // see patternOf
 }
 
-// scopeOf returns the scope of Policy.Owner.
-func scopeOf(owner *Backup, all []*stored) scope {
-	if owner == nil {
-		return scope{}
+// scopeOf returns the scope of a policy. Every prune passes here, so no prune selects backups of a cluster that its caller has not meant.
+func (r *Repository) scopeOf(p Policy, all []Backup) (scope, error) {
+	lines := historiesOf(all)
+	switch {
+	case p.Owner != nil:
+		return scope{line: LineOf(*p.Owner, all), owned: true, pattern: patternOf(p.Owner.Name)}, nil
+	case p.Cluster != "":
+		id, err := strconv.ParseUint(p.Cluster, 16, 64)
+		line := LineOf(Backup{Members: []Member{{Node: object.NodeID(id)}}}, all)
+		if err != nil || p.selectsByRule() && !slices.ContainsFunc(all, line.Has) {
+			return scope{}, r.askForCluster(fmt.Sprintf("no backup of a cluster with the id %q", p.Cluster), lines)
+		}
+		return scope{line: line}, nil
+	case !p.selectsByRule(), len(lines) == 0:
+	case len(lines) > 1:
+		return scope{}, r.askForCluster("backups of several clusters", lines)
+	case p.Caller != "" && p.Caller != lines[0].last.Cluster:
+		return scope{}, r.askForCluster("no backup of a cluster named "+p.Caller, lines)
 	}
-	return scope{LineOf(*owner, backupsOf(all)), patternOf(owner.Name)}
+	return scope{}, nil
+}
+
+// askForCluster returns the error of a prune that cannot tell which cluster is meant.
+func (r *Repository) askForCluster(found string, lines []history) error {
+	var choices strings.Builder
+	for _, h := range lines {
+		fmt.Fprintf(&choices, "\n--cluster %s  %s", h.last.Line, h.describe())
+	}
+	return fmt.Errorf("nothing was deleted, because %s has %s. Name the cluster to prune:%s", r.location, found, &choices)
 }
 
 // patternOf returns what the names of one job's backups have in common.
@@ -37,7 +64,8 @@ func (s scope) has(b Backup) bool { return s.line == nil || len(b.Members) == 0 
 
 // deletes reports whether the prune may delete a backup.
 func (s scope) deletes(b Backup) bool {
-	return s.has(b) && (s.line == nil || !b.Finished || b.Automatic() || patternOf(b.Name) == s.pattern)
+	ofOwner := !b.Finished || b.Automatic() || patternOf(b.Name) == s.pattern
+	return s.has(b) && (!s.owned || ofOwner)
 }
 
 // hasArchive reports whether the prune may delete segments of an archive.

@@ -51,6 +51,16 @@ func (v View) newest(test func(Backup) bool) int {
 	return -1
 }
 
+// olderThan returns the backups that certainly have an age, which must be positive.
+func (v View) olderThan(age time.Duration) []Backup {
+	made := make([]time.Time, len(v.Backups))
+	for i, b := range v.Backups {
+		made[i] = b.Taken
+	}
+	young := slices.IndexFunc(append(Ages(made, v.Now), 0), func(certain time.Duration) bool { return certain < age })
+	return v.Backups[:young]
+}
+
 // Reason says why a backup is due.
 type Reason string
 
@@ -80,9 +90,11 @@ func (s Settings) Due(v View) Reason {
 		return Stalled
 	case last.Partial && v.AllUp:
 		return Partial
-	case s.Every > 0 && (last.Began.Before(s.slot(v.Now)) || last.Began.Sub(v.Now) > clockSlack):
+	case last.Began.Sub(v.Now) > clockSlack && (s.Every > 0 || s.Keep > 0):
 		return Scheduled
-	case s.Every == 0 && s.Keep > 0 && v.Now.Sub(last.Taken) > s.Keep: // or the archive would grow for ever
+	case s.Every > 0 && last.Began.Before(s.slot(v.Now)):
+		return Scheduled
+	case s.Every == 0 && s.Keep > 0 && v.Now.Sub(last.Taken) > s.Keep/2: // only later backups let a backup and its archive expire
 		return Scheduled
 	}
 	return NotDue
@@ -98,15 +110,14 @@ func (s Settings) Expired(v View) (refs []string, prune bool) {
 	if s.Keep == 0 {
 		return nil, false
 	}
-	start := v.Now.Add(-s.Keep)
-	old := func(b Backup) bool { return !b.Taken.After(start) }
-	base := v.newest(func(b Backup) bool { return old(b) && b.usable() })
-	spare := v.newest(func(b Backup) bool { return old(b) && b.whole() })
+	past := View{Backups: v.olderThan(s.Keep)}
+	base, spare := past.newest(Backup.usable), past.newest(Backup.whole)
 	for i, b := range v.Backups {
 		switch {
 		case !b.Finished: // every prune deletes the leftovers of failed backups
 			prune = prune || !b.Running && !b.Damaged
-		case old(b) && spare >= 0 && i < base && i != spare && !b.Settled:
+		case b.Settled, spare < 0:
+		case i < base && i != spare:
 			refs = append(refs, b.Ref)
 		}
 	}

@@ -42,8 +42,8 @@ func TestDue(t *testing.T) {
 		{on, 9, "b1", true, false, Stalled},
 		{on, 9, "b1 b2p", false, false, NotDue},
 		{on, 9, "b1 b2p", false, true, Partial},
-		{Settings{Continuous: true, Keep: 10 * time.Hour}, 9, "b1", false, true, NotDue},
-		{Settings{Continuous: true, Keep: 10 * time.Hour}, 12, "b1", false, true, Scheduled},
+		{Settings{Continuous: true, Keep: 10 * time.Hour}, 6, "b1", false, true, NotDue},
+		{Settings{Continuous: true, Keep: 10 * time.Hour}, 7, "b1", false, true, Scheduled},
 		{daily, 26, "b3", true, true, NotDue},
 		{daily, 27, "b3", false, true, Scheduled},
 		{daily, 27, "b26", false, true, Scheduled},
@@ -60,31 +60,62 @@ func TestDue(t *testing.T) {
 }
 
 func TestExpired(t *testing.T) {
-	keep := Settings{Keep: 50 * time.Hour}
+	keep := Settings{Keep: 35 * time.Hour}
 	for _, c := range []struct {
 		name, backups string
 		want          string
 		prune         bool
 	}{
-		{"the base of the oldest time stays", "b10 b20 b40 b60", "b10 b20", true},
-		{"the last backup stays", "b10", "", false},
-		{"a whole backup stays beside a partial base", "b10 b20 b30p b40p b60", "b10 b30p", true},
+		{"the base of the oldest time stays", "b10 b20 b40", "b10 b20", true},
+		{"the last old backup stays", "b10", "", false},
+		{"a whole backup stays beside a partial base", "b10 b20 b30p b40p", "b10 b30p", true},
 		{"a damaged backup is no base", "b10 b20 b40d", "b10", true},
 		{"no whole backup", "b10p b20p", "", false},
-		{"a replaced cluster has the oldest time", "a10 a20 b60", "a10", true},
+		{"a replaced cluster has the oldest time", "a10 a20", "a10", true},
 		{"a replaced cluster has aged out", "a10 a20 b40", "a10 a20", true},
-		{"two restores", "a10 c20 b60", "a10", true},
+		{"two restores", "a10 c20", "a10", true},
 		{"a manual backup expires once", "b10s b20 b40", "b20", true},
-		{"a wrong clock", "b9000 b20 b40", "b20", true},
-		{"a leftover", "b60 b70u", "", true},
-		{"a running backup", "b60 b99r", "", false},
+		{"a wrong clock", "b9000 b20 b40", "b9000 b20", true},
+		{"a leftover", "b50u", "", true},
+		{"a running backup", "b50r", "", false},
 	} {
-		v := viewAt(100, c.backups)
+		v := viewAt(100, c.backups+" b60 b70 b80 b90") // these four are in the window
 		if refs, prune := keep.Expired(v); strings.Join(refs, " ") != c.want || prune != c.prune {
 			t.Errorf("%s: %q, %t", c.name, refs, prune)
 		}
 		if refs, prune := (Settings{Continuous: true, Every: time.Hour}).Expired(v); refs != nil || prune {
 			t.Errorf("%s, without Keep: %q, %t", c.name, refs, prune)
+		}
+	}
+}
+
+// TestClockJumpExpiresNoBackup lets the clock jump, and perhaps return. The true window must stay restorable, and the old backups must expire.
+func TestClockJumpExpiresNoBackup(t *testing.T) {
+	const keep, jumpAt, century = 48, 100, 100 * 365 * 24
+	for _, every := range []time.Duration{0, 6 * time.Hour, 24 * time.Hour} {
+		for _, jump := range []int{0, 3, 40, 9000, century, -40, -9000} {
+			for _, returnAt := range []int{110, 200, 9999} {
+				s, v := Settings{Continuous: true, Every: every, Keep: keep * time.Hour}, viewAt(0, "")
+				oldest := 0 // the true hour of the first backup
+				for h := range 500 {
+					v.Now = hour(h)
+					if h >= jumpAt && h < returnAt {
+						v.Now = hour(h + jump)
+					}
+					if s.Due(v) != NotDue {
+						v.Backups = append(v.Backups, Backup{Ref: strconv.Itoa(h), Ring: v.Ring, Began: v.Now, Taken: v.Now, Finished: true})
+					}
+					refs, _ := s.Expired(v)
+					v.Backups = slices.DeleteFunc(v.Backups, func(b Backup) bool { return slices.Contains(refs, b.Ref) })
+					oldest, _ = strconv.Atoi(v.Backups[0].Ref)
+					if oldest > max(h-keep, 0) {
+						t.Fatalf("every %v, a jump of %d h until hour %d: at hour %d, the oldest backup is of hour %d", every, jump, returnAt, h, oldest)
+					}
+				}
+				if oldest < 500-2*keep-5 {
+					t.Errorf("every %v, a jump of %d h until hour %d: the backup of hour %d has not expired", every, jump, returnAt, oldest)
+				}
+			}
 		}
 	}
 }

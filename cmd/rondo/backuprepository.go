@@ -45,6 +45,8 @@ type repositoryFlags struct {
 	p      cli.Process
 	asJSON bool
 	ofTier bool // the command also takes the S3 settings of the tier
+
+	clusterName string // open sets it, unless cluster.name has its default
 }
 
 func (o *repositoryFlags) bind(cmd *cobra.Command) *cobra.Command {
@@ -66,6 +68,9 @@ func (o *repositoryFlags) open(cmd *cobra.Command, args []string) (*repository.R
 	l, err := o.p.LocationSettings(cmd, len(args) > 0)
 	if err != nil {
 		return nil, err
+	}
+	if l.Source("cluster.name") != conf.SourceDefault {
+		o.clusterName = l.ClusterName
 	}
 	location := l.BackupTo
 	if len(args) > 0 {
@@ -167,15 +172,18 @@ func newBackupPrune(p cli.Process) *cobra.Command {
 		Use:   "prune [location [name...]]",
 		Short: "Delete old backups, and the files that no backup needs",
 		Long: `Delete the named backups, and the backups that --keep and --older-than select. With both flags,
-a backup is deleted only if both allow it. The last finished backup of each cluster is deleted
-only if you name it. With a continuous backup, --older-than keeps every time within the age
-restorable, so it also keeps the newest backup before that age.
+a backup is deleted only if both allow it. The last finished backup is deleted only if you name it.
+
+--keep and --older-than apply to one cluster. If the repository has backups of several clusters,
+the command deletes nothing, and lists their ids for --cluster. In a job that makes a backup and
+then prunes, give --like the name of that backup: it names the cluster, and spares other manual backups.
+
+The longest pause between later backups, or since the last backup, does not count for the age of
+a backup, because it may be the jump of a clock. With a continuous backup, --older-than keeps every
+time within the age restorable, so it also keeps the newest backup before that age.
 
 Every prune also deletes unfinished backups that are no longer running, and the files that no
-remaining backup needs. It is safe to run during a backup.
-
-Without --like, a prune covers all backups of all clusters in the repository. So in a job that makes
-a backup and then prunes, give --like the name of that backup.`,
+remaining backup needs. It is safe to run during a backup.`,
 		Example: "  rondo backup prune s3://backups/rondo --keep 7 --older-than 30d\n  rondo backup prune /mnt/backups/rondo monday --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("keep") && policy.Keep < 1 {
@@ -185,6 +193,7 @@ a backup and then prunes, give --like the name of that backup.`,
 			if err != nil {
 				return err
 			}
+			policy.Caller = o.clusterName
 			policy.Names = args[min(1, len(args)):]
 			if cmd.Flags().Changed("like") {
 				owner, err := repo.Find(cmd.Context(), like)
@@ -200,7 +209,7 @@ a backup and then prunes, give --like the name of that backup.`,
 			return o.print(prunedJSON(done, policy.DryRun), prunedText(done, policy.DryRun))
 		},
 	}
-	cmd.Flags().IntVar(&policy.Keep, "keep", 0, "keep this many of the newest finished backups of each cluster; automatic backups count only if they were scheduled")
+	cmd.Flags().IntVar(&policy.Keep, "keep", 0, "keep this many of the newest finished backups; automatic backups count only if they were scheduled")
 	cmd.Flags().Func("older-than", "delete only backups older than this `age`, such as 30d or 12h", func(text string) (err error) {
 		policy.OlderThan, err = conf.ParseDuration(text)
 		if err != nil || policy.OlderThan <= 0 {
@@ -209,6 +218,8 @@ a backup and then prunes, give --like the name of that backup.`,
 		return nil
 	})
 	cmd.Flags().StringVar(&like, "like", "", "delete only backups of this `backup`'s cluster: the automatic backups, and the backups whose names differ from it only in digits")
+	cmd.Flags().StringVar(&policy.Cluster, "cluster", "", "delete only backups of the cluster with this `id`")
+	cmd.MarkFlagsMutuallyExclusive("like", "cluster")
 	cmd.Flags().BoolVar(&policy.DryRun, "dry-run", false, "show the result, and delete nothing")
 	return o.bind(cmd)
 }

@@ -107,3 +107,21 @@ func refusingS3(t *testing.T) *httptest.Server {
 	t.Cleanup(server.Close)
 	return server
 }
+
+func TestPruneAsksForItsCluster(t *testing.T) {
+	t.Parallel()
+	location := filepath.Join(t.TempDir(), "repository")
+	shop := alone(t, location)
+	shop.backUp("year-end").expect(0)
+	shop.backUp("monday").expect(0)
+	file := filepath.Join(t.TempDir(), "blog.yml")
+	harness.Must(t, os.WriteFile(file, []byte("cluster.name: blog\n"), 0o600))
+	shop.repository("prune", "--keep", "1", "--config", file).expect(1, "no backup of a cluster named blog")
+
+	blog := alone(t, location)
+	blog.backUp("nightly-1").expect(0)
+	blog.backUp("nightly-2").expect(0)
+	choices := strings.Split(blog.repository("prune", "--keep", "1").expect(1, "several clusters").err.String(), "--cluster ")
+	id := strings.Fields(choices[len(choices)-1])[0]
+	blog.repository("prune", "--keep", "1", "--cluster", id).expect(0, "nightly-1", "Deleted 1 backup", "Kept 3 backups")
+}
