@@ -272,7 +272,7 @@ func timeSettings() []Setting {
 			codec: duration("a duration from 1ms to 10m, such as 800ms", span{lo: time.Millisecond, hi: 10 * time.Minute}, func(c *Config) *time.Duration { return &c.OperationTimeout }),
 		}, {
 			Name: "close-on-timeout", Group: groupTime, Runtime: true, Ring: true,
-			Doc:   "Close the connection instead of replying `TIMEOUT`, as a dying Redis does.",
+			Doc:   "Close the connection instead of replying `TIMEOUT`, as a dying Redis does. Only for clients without retries: most libraries then resend the write, which can run twice.",
 			codec: boolean(func(c *Config) *bool { return &c.CloseOnTimeout }),
 		}, {
 			Name: "hints.window", Group: groupTime,

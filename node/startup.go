@@ -52,7 +52,7 @@ func (l *lent) giveBack() error {
 }
 
 // Error codes until the node serves. Cluster clients retry after CLUSTERDOWN. Plain clients retry after LOADING, which they get
-// only if waiting helps.
+// only if waiting helps. Libraries resend whole pipelines after these codes, which is safe because the connection never runs a command.
 const (
 	codeDown    = "CLUSTERDOWN "
 	codeLoading = "LOADING "

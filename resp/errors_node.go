@@ -5,10 +5,12 @@ import (
 	"strconv"
 )
 
-// Errors that are Rondo's own. Clients retry a prefix or they do not, so the
-// first word says what is known: with CLUSTERDOWN, UNAVAILABLE, OVERLOADED and
-// MISCONF nothing was stored; after TIMEOUT the operation may yet show; after
-// PARTIAL a part of it does.
+// Errors that are Rondo's own. The first word says what is known of this one command: after UNAVAILABLE, OVERLOADED and MISCONF it
+// has stored nothing; after TIMEOUT it may yet take effect; after PARTIAL a part of it has.
+//
+// None of them has a code that makes libraries resend a whole pipeline, such as CLUSTERDOWN, LOADING or TRYAGAIN. A node cannot see
+// where a pipeline begins or ends, so such a code is true only on a connection that runs no write at all.
+// See docs/design/libraries.md#errors-that-libraries-retry.
 
 // ErrDiskFull refuses writes that need disk space. Reads and deletes still work.
 const ErrDiskFull Error = "MISCONF Free disk space is below disk.reserve. Writes that need disk space are refused until you free some. Reads and deletes still work. See the node's log for details."
@@ -65,46 +67,27 @@ func Disputed(db uint8) Error {
 	return Error(fmt.Sprintf("UNAVAILABLE the nodes have different settings databases.one-slot, which concerns database %d: give all the same", db))
 }
 
-// Unavailable refuses an operation before anything was sent: it is safe to
-// retry. On the cluster port the text begins with CLUSTERDOWN, which cluster
-// clients retry with a fresh map.
-func Unavailable(a Acks, clusterPort bool) Error {
-	code, where := "UNAVAILABLE", ""
-	if clusterPort {
-		code = "CLUSTERDOWN " + code
-	}
+// Unavailable refuses an operation before anything was sent: it is safe to retry.
+func Unavailable(a Acks) Error {
+	where := ""
 	if a.DC != "" {
 		where = " in datacenter " + a.DC
 	}
 	if a.Got >= a.Need {
-		return Error(fmt.Sprintf("%s need %d of %d replicas%s; enough are up, but one was not ready in time. Try again", code, a.Need, a.Of, where))
+		return Error(fmt.Sprintf("UNAVAILABLE need %d of %d replicas%s; enough are up, but one was not ready in time. Try again", a.Need, a.Of, where))
 	}
-	return Error(fmt.Sprintf("%s need %d of %d replicas%s, %d reachable", code, a.Need, a.Of, where, a.Got))
+	return Error(fmt.Sprintf("UNAVAILABLE need %d of %d replicas%s, %d reachable", a.Need, a.Of, where, a.Got))
 }
 
-// NoMajority answers an operation at LINEAR that has run out of time before it
-// stored anything. Its prefix is that of Unavailable.
-func NoMajority(clusterPort bool) Error {
-	return retryable("UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored", clusterPort)
-}
+// ErrNoMajority answers an operation at LINEAR that has run out of time before it stored anything.
+const ErrNoMajority Error = "UNAVAILABLE a majority of the replicas did not answer in time; nothing was stored"
 
-// TimeUnconfirmed refuses an operation on a node that has had to guess the time. Its prefix is that of Unavailable.
-func TimeUnconfirmed(clusterPort bool) Error {
-	return retryable("UNAVAILABLE no majority of the members has confirmed the time since this node started. Start more members, or correct their clocks", clusterPort)
-}
+// ErrTimeUnconfirmed refuses an operation on a node that has had to guess the time.
+const ErrTimeUnconfirmed Error = "UNAVAILABLE no majority of the members has confirmed the time since this node started. Start more members, or correct their clocks"
 
-// UsersUnconfirmed refuses a command on a node that may have missed the revocation of its user. Its prefix is that of Unavailable.
-func UsersUnconfirmed(clusterPort bool) Error {
-	return retryable("UNAVAILABLE this node has reached no majority since its start, so its users may be out of date. "+
-		"It serves only users and prefixes with a configured level below QUORUM", clusterPort)
-}
-
-func retryable(text Error, clusterPort bool) Error {
-	if clusterPort {
-		return "CLUSTERDOWN " + text
-	}
-	return text
-}
+// ErrUsersUnconfirmed refuses a command on a node that may have missed the revocation of its user.
+const ErrUsersUnconfirmed Error = "UNAVAILABLE this node has reached no majority since its start, so its users may be out of date. " +
+	"It serves only users and prefixes with a configured level below QUORUM"
 
 // Timeout answers an operation whose outcome is not known. The prefix is one
 // that no client retries by itself.

@@ -231,12 +231,11 @@ func TestUnknownCommandEqualsRedis(t *testing.T) {
 
 func TestErrorsOfTheNode(t *testing.T) {
 	for want, got := range map[string]Error{
-		"CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable": Unavailable(Acks{Got: 1, Need: 2, Of: 3}, true),
-		"UNAVAILABLE need 2 of 3 replicas, 1 reachable":             Unavailable(Acks{Got: 1, Need: 2, Of: 3}, false),
-		"TIMEOUT unknown, acks 1 of 2":                              Timeout(Acks{Got: 1, Need: 2, Of: 3}),
-		"MOVED 16383 10.0.0.1:6379":                                 Moved(16383, "10.0.0.1:6379"),
-		"ERR value is out of range, value must between -1 and 5":    NotInRange(-1, 5),
-		"EXECABORT Transaction discarded because of: x":             ExecAborted("x"),
+		"UNAVAILABLE need 2 of 3 replicas, 1 reachable":          Unavailable(Acks{Got: 1, Need: 2, Of: 3}),
+		"TIMEOUT unknown, acks 1 of 2":                           Timeout(Acks{Got: 1, Need: 2, Of: 3}),
+		"MOVED 16383 10.0.0.1:6379":                              Moved(16383, "10.0.0.1:6379"),
+		"ERR value is out of range, value must between -1 and 5": NotInRange(-1, 5),
+		"EXECABORT Transaction discarded because of: x":          ExecAborted("x"),
 	} {
 		if string(got) != want {
 			t.Errorf("%q, want %q", got, want)
@@ -260,7 +259,7 @@ func TestUnsupportedOptionLineBreaks(t *testing.T) {
 
 func TestUnavailableWithEnoughReplicas(t *testing.T) {
 	const want = "UNAVAILABLE need 2 of 3 replicas; enough are up, but one was not ready in time. Try again"
-	if got := Unavailable(Acks{Got: 2, Need: 2, Of: 3}, false); got != want {
+	if got := Unavailable(Acks{Got: 2, Need: 2, Of: 3}); got != want {
 		t.Errorf("got %q", got)
 	}
 }

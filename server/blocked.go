@@ -351,7 +351,7 @@ func (b *blocking) ends(t *executor.Step) bool {
 	case recovery.Transient(err):
 		return b.waiter == nil && t.Linear()
 	}
-	outcome := b.s.srv.executors.ResultOf(err, false).Outcome
+	outcome := b.s.srv.executors.ResultOf(err).Outcome
 	return b.waiter == nil || outcome != executor.NotStored
 }
 

@@ -219,7 +219,7 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 	case s.tx.open && e.cmd.Is(resp.NoMulti) && !e.inMulti:
 		return e, resp.ErrNotAllowedMulti
 	case s.login.Unconfirmed() && e.touchesData() && !s.needsNoMajority(e, args):
-		return e, resp.UsersUnconfirmed(s.port == clusterMode)
+		return e, resp.ErrUsersUnconfirmed
 	case !s.login.Unrestricted():
 		if bad := s.checkRights(e, args); bad != "" {
 			return e, bad

@@ -191,15 +191,15 @@ func matches(pattern, name []byte) bool {
 }
 
 // nodeError returns the reply to a failed operation on the whole keyspace.
-func (s *session) nodeError(err error) resp.Value { return s.srv.nodeError(err, s.port) }
+func (s *session) nodeError(err error) resp.Value { return s.srv.nodeError(err) }
 
-func (s *Server) nodeError(err error, port mode) resp.Value {
+func (s *Server) nodeError(err error) resp.Value {
 	for _, reply := range []error{keyspace.ErrCounting, keyspace.ErrSettling} {
 		if errors.Is(err, reply) {
 			return resp.Error(reply.Error()).Value()
 		}
 	}
-	return s.executors.ResultOf(err, port == clusterMode).Reply
+	return s.executors.ResultOf(err).Reply
 }
 
 // lister is the keyspace.Client of one command that lists or counts keys.

@@ -135,7 +135,7 @@ func (s *session) catalogReply(done resp.Value, err error) resp.Value {
 	if short.Stored {
 		return resp.Timeout(acks).Value()
 	}
-	return resp.Unavailable(acks, s.port == clusterMode).Value()
+	return resp.Unavailable(acks).Value()
 }
 
 func functionDelete(s *session, _ *resp.Command, args [][]byte) resp.Value {

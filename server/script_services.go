@@ -123,18 +123,18 @@ func modeOf(cluster bool) mode {
 	return plainMode
 }
 
-// onKeyspace runs a command on all keys.
+// onKeyspace runs a command on all keys. A failure of the node ends the script, because its code promises that nothing was stored.
 func (c scriptCall) onKeyspace(run func(*command.Keyspace) (resp.Value, error)) resp.Value {
-	all, port := c.caller.Keyspace(), modeOf(c.caller.Options().ClusterPort)
+	all := c.caller.Keyspace()
 	if all == nil {
-		all = c.caller.ClusterKeyspace(func() command.Lister { return newScriptLister(c.srv, port) })
+		all = c.caller.ClusterKeyspace(func() command.Lister { return newScriptLister(c.srv) })
 	}
 	if all == nil {
 		return resp.NotSupported(c.cmd.Name, whyNoKeyspace).Value()
 	}
 	reply, err := run(all)
 	if err != nil {
-		return c.srv.nodeError(err, port)
+		c.caller.Abort(resp.Error(c.srv.nodeError(err).Str))
 	}
 	return reply
 }
@@ -224,13 +224,12 @@ func (c scriptCall) info() resp.Value {
 // scriptLister lists all keys of a cluster at QUORUM, for one script. It implements command.Lister and keyspace.Client.
 type scriptLister struct {
 	srv   *Server
-	port  mode
 	keys  keyspace.Reader
 	began int64
 }
 
-func newScriptLister(srv *Server, port mode) *scriptLister {
-	l := &scriptLister{srv: srv, port: port, began: srv.nanos()}
+func newScriptLister(srv *Server) *scriptLister {
+	l := &scriptLister{srv: srv, began: srv.nanos()}
 	l.keys = srv.keys.At(quorum.Choice{Level: quorum.Quorum}, l)
 	return l
 }
@@ -286,7 +285,7 @@ func (l *scriptLister) failure(err error) resp.Error {
 	if err == nil {
 		return ""
 	}
-	return resp.Error(l.srv.nodeError(err, l.port).Str)
+	return resp.Error(l.srv.nodeError(err).Str)
 }
 
 // The client's node counts and shows the commands of a script once the script is done, wherever and however often it was evaluated.

@@ -145,7 +145,7 @@ func newSession(srv *Server, f mode, c *conn.Conn) *session {
 	c.SetAccount(&s.buffers)
 	s.setProto(2)
 	s.tx.publish()
-	s.exec = executor.New(srv.executors, c, f == clusterMode)
+	s.exec = executor.New(srv.executors, c)
 	s.out.published = &s.exec.Published
 	s.exec.Levels.SetPolicy(srv.policy.Load())
 	s.logOut()

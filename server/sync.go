@@ -178,7 +178,7 @@ func (x *exportSource) Read(reads []export.Read) {
 	s.exec.Settle()
 	for i, t := range x.steps[:len(reads)] {
 		if t.Err() != nil {
-			t.Reply = s.srv.executors.ResultOf(t.Err(), false).Reply
+			t.Reply = s.srv.executors.ResultOf(t.Err()).Reply
 		}
 		switch text := t.Reply.Str; {
 		case !t.Reply.IsError():

@@ -10,7 +10,7 @@ import (
 
 // ErrCounting says that the exact number of keys is not known yet after an upgrade, a restore or damage. Its text is the reply to the client,
 // because a node that gets this error from a peer passes the text on.
-var ErrCounting = errors.New("LOADING Rondo is counting its keys")
+var ErrCounting = errors.New("UNAVAILABLE Rondo is counting its keys")
 
 // Counts holds the number and the size of the keys that a node stores, by slot and database. An expired key counts until its row is removed, so no
 // clock is needed. Any goroutine may read the counts. Changes of one slot must not overlap. The zero Counts is that of an empty store.

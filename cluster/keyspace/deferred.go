@@ -10,7 +10,7 @@ import (
 )
 
 // ErrSettling says that the counts still lack writes that were acknowledged. Its text is the reply to the client, as that of ErrCounting.
-var ErrSettling = errors.New("TRYAGAIN Rondo is counting recent writes. Try again")
+var ErrSettling = errors.New("OVERLOADED Rondo is counting recent writes. Try again")
 
 const (
 	// settlePatience is how long DBSIZE waits for deferred writes.

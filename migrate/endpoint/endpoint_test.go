@@ -130,7 +130,7 @@ func TestDatabasesAreFoundWithoutCounts(t *testing.T) {
 		case "HELLO":
 			return testsource.Unknown, false
 		case "DBSIZE":
-			return "-TRYAGAIN Rondo is counting recent writes. Try again\r\n", false
+			return "-OVERLOADED Rondo is counting recent writes. Try again\r\n", false
 		case "SCAN":
 			return "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n", false
 		}

@@ -71,7 +71,8 @@ func (s Shard) rondoCounts(ctx context.Context) (map[int]keyCount, error) {
 	keys := map[int]keyCount{}
 	for db := range RondoDatabases {
 		count, err := s.Client(db).DBSize(ctx).Result()
-		if Code(err) == "TRYAGAIN" { // a node behind its disk may not know its counts for hours, and SCAN finds the databases too
+		// A node behind its disk may not know its counts for hours, and SCAN finds the databases too. Rondo 0.9 says TRYAGAIN.
+		if code := Code(err); code == "OVERLOADED" || code == "TRYAGAIN" {
 			break
 		}
 		if err != nil {

@@ -154,6 +154,9 @@ func (c *Caller) Waited(nanos int64) {
 	}
 }
 
+// Abort ends the script with an error that redis.pcall cannot catch, and discards its writes. It does not return.
+func (c *Caller) Abort(why resp.Error) { panic(why) }
+
 // DB returns the database that the script has selected.
 func (c *Caller) DB() uint8 { return c.db }
 

@@ -138,7 +138,7 @@ func (p *Program) Eval(in *object.Input, v *object.View, m *object.Mutation) (re
 		s.release(p.pool)
 		switch cause := cause.(type) {
 		case nil:
-		case resp.Error: // the program goes beyond a limit
+		case resp.Error: // the program goes beyond a limit, or the node has failed
 			m.Reset()
 			p.refused, reply = cause, cause.Value()
 		case more:

@@ -176,7 +176,7 @@ func (s *Steps) locate(reads *object.ReadSet) resp.Error {
 		switch {
 		case p.reach == ReachRing:
 			if p.disputed.Has(k.DB) {
-				return resp.Disputed(k.DB)
+				panic(resp.Disputed(k.DB)) // its code promises that nothing was stored
 			}
 			s.touchOwn(k)
 		case p.reach == ReachAny:

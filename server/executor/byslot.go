@@ -22,7 +22,7 @@ func (tx *Transaction) runBySlot(units []*unit, options command.Options) (abort 
 	if all, begun := tx.joinUnits(units), tx.begun; all != nil {
 		tx.start(all, options)
 		tx.x.Settle()
-		if err := all.step.call.Err; err == nil || !recovery.Transient(err) && tx.x.shared.ResultOf(err, false).Outcome == Unknown {
+		if err := all.step.call.Err; err == nil || !recovery.Transient(err) && tx.x.shared.ResultOf(err).Outcome == Unknown {
 			return tx.distribute(all, false)
 		}
 		tx.begun = begun // nothing was stored, and a slot must not fail because of another slot

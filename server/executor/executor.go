@@ -131,9 +131,8 @@ type Executor struct {
 	// Published has the nodes that may lack the client's messages. The connection adds to it too, and awaits it before it sends a reply.
 	Published pubsub.Delivery
 
-	clusterPort bool
-	shared      *Shared
-	client      Client
+	shared *Shared
+	client Client
 
 	calls      []*cluster.Call // started, and not finished
 	pending    []*Step         // whose results Settle collects
@@ -158,9 +157,9 @@ const (
 	keptCalls = 32
 )
 
-// New returns the executor of a connection. The port decides the form of some errors.
-func New(shared *Shared, client Client, clusterPort bool) Executor {
-	return Executor{shared: shared, client: client, clusterPort: clusterPort, pass: pass{gate: shared.opt.Gate, client: client}}
+// New returns the executor of a connection.
+func New(shared *Shared, client Client) Executor {
+	return Executor{shared: shared, client: client, pass: pass{gate: shared.opt.Gate, client: client}}
 }
 
 // Location says in which slots the keys of an operation are.

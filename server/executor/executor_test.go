@@ -40,7 +40,7 @@ func (okOp) Eval(*object.Input, *object.View, *object.Mutation) resp.Value { ret
 func newExecutor(n Node) *Executor {
 	x := New(NewShared(Options{
 		Node: n, Totals: new(stats.Counters), Levels: new(stats.Levels), Log: slog.New(slog.DiscardHandler),
-	}), nil, false)
+	}), nil)
 	x.Topology = topology.NewRingOfOne(1, topology.Member{Node: 1}).Topology()
 	level := quorum.Choice{Level: quorum.Quorum}
 	x.Levels.SetPolicy(&Policy{Defaults: consistency.Levels{Read: level, Write: level}})

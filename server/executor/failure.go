@@ -59,7 +59,7 @@ func (x *Executor) Fail(t *Step, err error) Result {
 	switch {
 	case stats.LevelAt(int(t.level)).Level == quorum.Linear && (recovery.Transient(err) || timeout && !t.write):
 		counts.Unavailable.Add(1)
-		return failure(resp.NoMajority(x.clusterPort), NotStored)
+		return failure(resp.ErrNoMajority, NotStored)
 	case errors.Is(err, errGivenUp):
 		counts.Unavailable.Add(1)
 		return failure(errGivenUp, NotStored)
@@ -71,24 +71,24 @@ func (x *Executor) Fail(t *Step, err error) Result {
 	case errors.Is(err, request.ErrOverloaded):
 		counts.Overloaded.Add(1)
 	}
-	return x.shared.ResultOf(err, x.clusterPort)
+	return x.shared.ResultOf(err)
 }
 
-// errMayBeStored is no MISCONF, because that code promises that nothing was stored.
+// errMayBeStored is no MISCONF, because that code promises that nothing was stored, and some libraries repeat the write.
 const errMayBeStored resp.Error = "TIMEOUT The store has failed during the command, which may still take effect. See the node's log for the cause."
 
 func failure(reply resp.Error, o Outcome) Result { return Result{Reply: reply.Value(), Outcome: o} }
 
-// ResultOf translates an error of the node for the clients of a port. It logs an error that it does not know.
-func (s *Shared) ResultOf(err error, clusterPort bool) Result {
+// ResultOf translates an error of the node for clients. It logs an error that it does not know.
+func (s *Shared) ResultOf(err error) Result {
 	var unavailable *quorum.UnavailableError
 	var timeout *request.TimeoutError
 	var remote *request.RemoteError
 	switch {
 	case errors.Is(err, cluster.ErrTimeUnconfirmed):
-		return failure(resp.TimeUnconfirmed(clusterPort), NotStored)
+		return failure(resp.ErrTimeUnconfirmed, NotStored)
 	case errors.As(err, &unavailable):
-		return failure(resp.Unavailable(acksOf(&unavailable.Count), clusterPort), NotStored)
+		return failure(resp.Unavailable(acksOf(&unavailable.Count)), NotStored)
 	case errors.As(err, &timeout):
 		return failure(resp.Timeout(acksOf(&timeout.Acks)), Unknown)
 	case errors.Is(err, object.ErrMayBeStored), errors.Is(err, cluster.ErrNotDurable):
@@ -96,7 +96,7 @@ func (s *Shared) ResultOf(err error, clusterPort bool) Result {
 	case errors.As(err, &remote):
 		text := remoteError(remote.Text)
 		if text == resp.ErrStoreFailed {
-			return failure(text, Unknown)
+			return failure(errMayBeStored, Unknown)
 		}
 		return failure(text, NotStored)
 	}
@@ -104,7 +104,7 @@ func (s *Shared) ResultOf(err error, clusterPort bool) Result {
 		return failure(text, NotStored)
 	}
 	s.opt.Log.Error("an operation failed", "err", err)
-	return failure(resp.ErrStoreFailed, Unknown)
+	return failure(errMayBeStored, Unknown)
 }
 
 // AppendError appends an error for the client of another node, which gets the same text as a client of this node. storeError may be nil.
@@ -115,8 +115,8 @@ func AppendError(dst []byte, err error, storeError func(error) (resp.Error, bool
 	return append(dst, err.Error()...)
 }
 
-// errorText returns the error text for an error after which nothing is stored; false for all other errors. The text is the same
-// on both ports, and does not depend on the node that reports the error.
+// errorText returns the error text for an error after which nothing is stored; false for all other errors. The text does not
+// depend on the node that reports the error.
 func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error, bool) {
 	var coded resp.Error
 	var level *quorum.LevelError

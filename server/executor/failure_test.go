@@ -2,15 +2,25 @@ package executor
 
 import (
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/resp"
 )
 
 func TestWriteThatMayBeStoredIsNoRefusal(t *testing.T) {
-	err := errors.Join(object.ErrMayBeStored, request.ErrDiskFull)
-	if r := new(Shared).ResultOf(err, false); r.Outcome != Unknown {
-		t.Errorf("the reply is %v", r.Reply)
+	s := new(Shared)
+	s.opt.Log = slog.New(slog.DiscardHandler)
+	for _, err := range []error{
+		errors.Join(object.ErrMayBeStored, request.ErrDiskFull),
+		&request.RemoteError{Text: string(resp.ErrStoreFailed)},
+		errors.New("an error that nobody has foreseen"),
+	} {
+		if r := s.ResultOf(err); r.Outcome != Unknown || !strings.HasPrefix(r.Reply.Str, "TIMEOUT ") {
+			t.Errorf("%v: the outcome is %d, and the reply is %q", err, r.Outcome, r.Reply.Str)
+		}
 	}
 }

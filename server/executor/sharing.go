@@ -107,7 +107,7 @@ func (tx *sharedTransaction) mayHaveStored() bool {
 	if recovery.Transient(t.call.Err) || errors.Is(t.call.Err, span.ErrInvalid) {
 		return false
 	}
-	return tx.x.shared.ResultOf(t.call.Err, false).Outcome == Unknown
+	return tx.x.shared.ResultOf(t.call.Err).Outcome == Unknown
 }
 
 // distribute gives the first requests their replies, and returns how many have got theirs.

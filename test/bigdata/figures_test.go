@@ -99,7 +99,7 @@ func size(t *testing.T, n *harness.Node) int64 {
 			}
 			return keys
 		}
-		if !strings.HasPrefix(reply, "-LOADING") && !strings.HasPrefix(reply, "-TRYAGAIN") {
+		if !strings.HasPrefix(reply, "-UNAVAILABLE Rondo is counting") && !strings.HasPrefix(reply, "-OVERLOADED Rondo is counting") {
 			t.Fatalf("DBSIZE: %q", reply)
 		}
 		select {

@@ -105,7 +105,7 @@ func dbSize(t *testing.T, c *harness.Conn) int {
 	var reply string
 	harness.Until(t, time.Minute, "the keys are counted", func() bool {
 		reply = c.Do("DBSIZE")
-		return !strings.HasPrefix(reply, "-LOADING")
+		return !strings.HasPrefix(reply, "-UNAVAILABLE Rondo is counting")
 	})
 	return number(reply)
 }

@@ -60,7 +60,7 @@ func TestRedisBenchmark(t *testing.T) {
 			defer cancel()
 			out, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
 			t.Logf("%.2000s", out)
-			if err != nil || strings.Contains(string(out), "Error") { // with --cluster, it goes on after CLUSTERDOWN
+			if err != nil || strings.Contains(string(out), "Error") {
 				t.Errorf("redis-benchmark has met an error; its exit: %v", err)
 			}
 			for _, name := range tests {

@@ -95,8 +95,8 @@ func TestUsers(t *testing.T) {
 	want(t, admin, "+OK", "ACL", "SETUSER", "made", "on", ">made-secret")
 	kill(t, admin, second, victim)
 	want(t, admin, "-TIMEOUT", "ACL", "DELUSER", "made")
-	want(t, admin, "-CLUSTERDOWN", "ACL", "SETUSER", "kept", "off")
-	want(t, admin, "-CLUSTERDOWN", "CONFIG", "SET", "maxclients", "5", "maxmemory", "1gb")
+	want(t, admin, "-UNAVAILABLE", "ACL", "SETUSER", "kept", "off")
+	want(t, admin, "-UNAVAILABLE", "CONFIG", "SET", "maxclients", "5", "maxmemory", "1gb")
 	want(t, admin, "default", "CONFIG", "SOURCE", "maxclients")
 	checkAccess(t, first)
 	if testing.Short() {

@@ -72,7 +72,7 @@ func inTurn(w *stress.Worker, commands ...[]string) (reply stress.Reply) {
 	for _, command := range commands {
 		if reply = w.Do(command...); !reply.OK() {
 			w.HangUp() // which ends a MULTI
-			w.Report("replies", harness.Unless(reply.Outcome != ledger.Full && !strings.HasPrefix(reply.Text, "-CLUSTERDOWN"), "%s", reply))
+			w.Report("replies", harness.Unless(reply.Outcome != ledger.Full, "%s", reply))
 			break
 		}
 	}

@@ -38,7 +38,7 @@ func levelsOfAKey(c *whole.Cluster, forwarded, direct *whole.Client, key string)
 		write := "AT " + level + " SET " + key + " never"
 		expectReply(c, forwarded, refusal, write)
 		expectReply(c, forwarded, refusal, "AT "+level+" GET "+key)
-		if got := replyTo(c, direct, write); !beginsWith(got, "CLUSTERDOWN "+refusal) && !beginsWith(got, "MOVED") {
+		if got := replyTo(c, direct, write); !beginsWith(got, refusal) && !beginsWith(got, "MOVED") {
 			c.Failf("%s at the cluster port has returned %q", write, got)
 		}
 	}

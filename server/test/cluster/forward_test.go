@@ -97,7 +97,7 @@ func TestOneOfThreeIsDead(t *testing.T) {
 		c.Want("OK", "SET", "k", "z")
 		c.Want(`"z"`, "GET", "k")
 		mode := w.Servers[0].DialCluster()
-		mode.Want("-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "GET", "k")
+		mode.Want("-UNAVAILABLE need 2 of 3 replicas, 1 reachable", "GET", "k")
 	})
 }
 

@@ -257,6 +257,8 @@ func TestDisputedDatabase(t *testing.T) {
 		c.Want(refused, "EXEC")
 		c.Want("OK", "SELECT", "0")
 		c.Want("OK", "SET", "k", "1")
+		c.Want(refused, "EVAL", "redis.call('incr', 'k') redis.call('select', 1) return redis.call('get', 'k')", "0")
+		c.Want(`"1"`, "GET", "k")
 		c.Want("OK", "SELECT", "1")
 		c.Want("OK", "FLUSHDB") // which is what ends some disputes
 		c.Want(":0", "DBSIZE")

@@ -257,7 +257,7 @@ func TestLinearWithoutAMajority(t *testing.T) {
 		for _, words := range []string{"LLEN k", "RPUSH k b", "BLPOP k 0.01", "XREAD BLOCK 1 STREAMS {k}x 0"} {
 			c, redirected := r.DialForward(), r.DialCluster()
 			clients.Go(func() { wantEach(c, []exchange{{"AT LINEAR " + words, "-" + errNoMajority}, {"WAIT 0 1", ":2"}}) })
-			clients.Go(func() { wantEach(redirected, []exchange{{"AT LINEAR " + words, "-CLUSTERDOWN " + errNoMajority}}) })
+			clients.Go(func() { wantEach(redirected, []exchange{{"AT LINEAR " + words, "-" + errNoMajority}}) })
 		}
 		clients.Wait()
 		w.Kill(homes[1], 2)

@@ -372,7 +372,7 @@ func TestFailuresOfTransactions(t *testing.T) {
 		w.Kill(1, 3)
 		const why = "UNAVAILABLE need 2 of 3 replicas, 1 reachable"
 		c.Want("-"+why, "AT", "ONE", "RENAME", "a", "b")
-		r.DialCluster().Want("-CLUSTERDOWN "+why, "RENAME", "a", "b")
+		r.DialCluster().Want("-"+why, "RENAME", "a", "b")
 		if got := servertest.Show(c.Exec("INCR a", "PING", "INCR b")); got != "-"+why {
 			t.Errorf("EXEC: %s", got)
 		}

@@ -21,28 +21,25 @@ func TestFailureReplies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newStubServer(t, view(3, 3))
 		for _, c := range []struct {
-			err              error
-			cluster, forward string
+			err  error
+			want string
 		}{
-			{unavailable(1, 2, 3), "-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 1 reachable", "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"},
-			{timedOut(1, 2), "-TIMEOUT unknown, acks 1 of 2", ""},
-			{&quorum.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1", ""},
-			{&request.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room", ""},
-			{&request.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room", ""},
-			{request.ErrTooLarge, "-ERR the rows are too large to be sent to the other replicas; nothing was stored", ""},
+			{unavailable(1, 2, 3), "-UNAVAILABLE need 2 of 3 replicas, 1 reachable"},
+			{timedOut(1, 2), "-TIMEOUT unknown, acks 1 of 2"},
+			{&quorum.LevelError{Level: 3, Need: 3, Have: 1}, "-ERR THREE needs 3 replicas, the ring has 1"},
+			{&request.RemoteError{Text: "MISCONF no room"}, "-MISCONF no room"},
+			{&request.RemoteError{Text: "store: no room"}, "-ERR the node that ran the operation refused it: store: no room"},
+			{request.ErrTooLarge, "-ERR the rows are too large to be sent to the other replicas; nothing was stored"},
 		} {
-			if c.forward == "" {
-				c.forward = c.cluster
-			}
 			key := keyOf(0)
 			r.node.fail(key, c.err)
 			client := r.DialCluster()
-			client.Want(c.cluster, "SET", key, "v")
+			client.Want(c.want, "SET", key, "v")
 			forward := r.DialForward()
-			forward.Want(c.forward, "SET", key, "v")
+			forward.Want(c.want, "SET", key, "v")
 			forward.Want("OK", "MULTI")
 			forward.Want("QUEUED", "SET", key, "v")
-			forward.Want(c.forward, "EXEC")
+			forward.Want(c.want, "EXEC")
 		}
 		if n := r.DialForward().Info("level_write_QUORUM"); !strings.Contains(n, ",unavailable=3,") {
 			t.Errorf("%s counted as unavailable, want 3", n)
@@ -145,7 +142,7 @@ func TestMoved(t *testing.T) {
 		v.Version = 3
 		r.ring.Current.Store(servertest.MustTopology(t, v))
 		r.node.fail(theirs, unavailable(0, 2, 3))
-		c.Want("-CLUSTERDOWN UNAVAILABLE need 2 of 3 replicas, 0 reachable", "SET", theirs, "v")
+		c.Want("-UNAVAILABLE need 2 of 3 replicas, 0 reachable", "SET", theirs, "v")
 	})
 }
 

@@ -133,12 +133,12 @@ func TestStoreErrors(t *testing.T) {
 	c := r.DialCluster()
 	c.Want("OK", "SET", "k", "v")
 	r.Store.SetFailure(full)
-	if got := servertest.Show(c.Do("GET", "k")); !strings.HasPrefix(got, "-MISCONF") {
+	if got := servertest.Show(c.Do("GET", "k")); !strings.HasPrefix(got, "-TIMEOUT The store has failed") {
 		t.Errorf("GET from a broken store: %s", got)
 	}
 	c.Want("OK", "MULTI")
 	c.Want("QUEUED", "GET", "k")
-	if got := servertest.Show(c.Do("EXEC")); !strings.HasPrefix(got, "-MISCONF") {
+	if got := servertest.Show(c.Do("EXEC")); !strings.HasPrefix(got, "-TIMEOUT The store has failed") {
 		t.Errorf("EXEC on a broken store: %s", got)
 	}
 	r.Store.SetFailure(nil)
