@@ -100,7 +100,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		ClusterReplica: ln.replica, NoClusterCommands: ln.noClusterCommands,
 		Collectors: n.collectors(cfg.MemoryLimit), NoProfiles: n.embedded,
 		Topology: topology.NewRingOfOne(founding.FirstEpoch, self),
-		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.api.GuardProfiles),
+		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.api.GuardProfiles), ShowsUsers: n.api.ShowsUsers,
 		HasRoom:          hasRoomWithin(cfg.MemoryLimit, n.lender),
 		OperationTimeout: cfg.OperationTimeout,
 		WaitingBytes:     cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies

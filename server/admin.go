@@ -3,10 +3,12 @@ package server
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/profile"
@@ -22,7 +24,7 @@ func (s *Server) newAdminServer() (*http.Server, error) {
 		}
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
+	mux.Handle("GET /metrics", s.metricsHandler(registry))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { say(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", s.ready)
 	if !s.opt.NoProfiles && isLoopback(s.opt.Admin.Addr()) {
@@ -43,6 +45,29 @@ func (s *Server) newAdminServer() (*http.Server, error) {
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    64 << 10,
 	}, nil
+}
+
+// metricsHandler serves all metrics, except that those with the label user need Options.ShowsUsers.
+func (s *Server) metricsHandler(registry *prometheus.Registry) http.HandlerFunc {
+	options := promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}
+	withoutUsers := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		families, err := registry.Gather()
+		return slices.DeleteFunc(families, namesUsers), err
+	})
+	all, public := promhttp.HandlerFor(registry, options), promhttp.HandlerFor(withoutUsers, options)
+	return func(w http.ResponseWriter, r *http.Request) {
+		if s.opt.ShowsUsers != nil && s.opt.ShowsUsers(r) {
+			all.ServeHTTP(w, r)
+		} else {
+			public.ServeHTTP(w, r)
+		}
+	}
+}
+
+func namesUsers(family *dto.MetricFamily) bool {
+	return slices.ContainsFunc(family.GetMetric(), func(m *dto.Metric) bool {
+		return slices.ContainsFunc(m.GetLabel(), func(label *dto.LabelPair) bool { return label.GetName() == "user" })
+	})
 }
 
 func (s *Server) serveAdmin() {

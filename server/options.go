@@ -52,6 +52,8 @@ type Options struct {
 	AdminRoutes func(*http.ServeMux)
 	// AdminGuard wraps all pages of the admin server. nil: no guard.
 	AdminGuard func(http.Handler) http.Handler
+	// ShowsUsers reports whether a request for /metrics may see the names of users. nil: no request may.
+	ShowsUsers func(*http.Request) bool
 	// Collectors are registered with /metrics beside the server's own figures.
 	Collectors []prometheus.Collector
 

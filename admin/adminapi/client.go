@@ -323,9 +323,9 @@ func Credentials(r *http.Request) (user, password string) {
 	return user, password
 }
 
-// Stats returns a sample of each member.
+// Stats returns a sample of each member. It has the users only after a login.
 func (c Client) Stats(ctx context.Context) (s Stats, err error) {
-	err = c.read(ctx, "/admin/stats", nil, &s)
+	err = c.read(ctx, "/admin/stats", []byte{}, &s) // an empty body, so that the request carries the password
 	return s, err
 }
 

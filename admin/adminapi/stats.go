@@ -1,9 +1,21 @@
 package adminapi
 
+import "slices"
+
 // Stats is the reply to GET /admin/stats. It holds no key, value, argument or client address, so it needs no password.
+// Only NodeStats.Users needs a login.
 type Stats struct {
 	Nodes   []NodeStats `json:"nodes"`   // sorted by id
 	Missing []string    `json:"missing"` // the ids of members that gave no answer
+}
+
+// WithoutUsers returns a copy that names no user.
+func (s Stats) WithoutUsers() Stats {
+	s.Nodes = slices.Clone(s.Nodes)
+	for i := range s.Nodes {
+		s.Nodes[i].Users = nil
+	}
+	return s
 }
 
 // NodeStats is a sample of one node's figures. Counts are totals since the node's start, or since CONFIG RESETSTAT. See RatesBetween.

@@ -153,6 +153,19 @@ func (api *API) requiring(p privilege, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) { api.logged(w, r, guarded) }
 }
 
+// ShowsUsers reports whether a request may see the names of users. On a node with a password or users, that needs a login.
+// A user without a password counts only if ACL USERS would show it the names. Call it once, since it counts a wrong password.
+func (api *API) ShowsUsers(r *http.Request) bool {
+	if s := api.node.Server(); s != nil && !server.LoginsOf(s).Needed() {
+		return true
+	}
+	c := api.callerOf(r)
+	if c.owner || c.err != nil {
+		return c.owner
+	}
+	return !c.user.NoPassword() || c.user.May("acl", "users")
+}
+
 // GuardProfiles lets only operators on this machine reach Go's profiles, which can show keys and the command line.
 func (api *API) GuardProfiles(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -149,3 +149,25 @@ func TestWrongPasswordsAreSlowed(t *testing.T) {
 		t.Errorf("slowed: an old password %v, guesses %v", stale, guesses)
 	}
 }
+
+func TestUsersAreNamedOnlyAfterALogin(t *testing.T) {
+	r := newRig(t, "boss")
+	r.do("ACL SETUSER customer on >secret +@all")
+	r.do("ACL SETUSER guest on nopass")
+	r.do("AUTH customer secret")
+	for name, c := range map[string]struct {
+		visit visit
+		named bool
+	}{
+		"no login":       {visit{from: loopback}, false},
+		"wrong password": {visit{from: loopback, password: "wrong"}, false},
+		"no password":    {visit{from: loopback, user: "guest"}, false},
+		"login":          {visit{from: elsewhere, password: "boss"}, true},
+		"token":          {visit{from: loopback, token: ownToken}, true},
+	} {
+		reply := r.send(c.visit, "GET", "/admin/stats", nil)
+		if reply.Code != 200 || strings.Contains(reply.Body.String(), `"users"`) != c.named {
+			t.Errorf("%s: %d %s", name, reply.Code, reply.Body)
+		}
+	}
+}

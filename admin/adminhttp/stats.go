@@ -69,7 +69,11 @@ func (api *API) Stats(ctx context.Context) adminapi.Stats {
 }
 
 func (api *API) getStats(w http.ResponseWriter, r *http.Request) {
-	writeCompact(w, api.Stats(r.Context()))
+	stats := api.Stats(r.Context())
+	if !api.ShowsUsers(r) {
+		stats = stats.WithoutUsers()
+	}
+	writeCompact(w, stats)
 }
 
 // writeCompact is writeJSON without indentation, for large replies that programs poll.

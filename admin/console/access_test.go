@@ -30,6 +30,18 @@ func TestWithoutUsers(t *testing.T) {
 	}
 }
 
+func TestAVisitorWithoutACertificateSeesNoUsers(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("ACL", "SETUSER", "customer", "on", ">secret", "+@all")
+	if _, text := b.as("customer", "secret").ask("stats", nil); !strings.Contains(text, `"users"`) {
+		t.Fatalf("after a login: %s", text)
+	}
+	b.needsCertificate = true
+	if _, text := b.ask("stats", nil); strings.Contains(text, `"users"`) {
+		t.Errorf("without a login: %s", text)
+	}
+}
+
 func TestWhileStarting(t *testing.T) {
 	b := newRig(t, true).local()
 	b.srv = nil

@@ -132,8 +132,15 @@ func (c *Console) timeline(r *http.Request) (any, *refusal) {
 }
 
 func (c *Console) stats(r *http.Request) (any, *refusal) {
-	if v := c.visitorOf(r, time.Now()); v.locked() {
+	v := c.visitorOf(r, time.Now())
+	if v.locked() {
 		return nil, v.refused
 	}
-	return c.node.API.Stats(r.Context()), nil
+	stats := c.node.API.Stats(r.Context())
+	srv := c.node.Server()
+	hasLogins := srv == nil || server.LoginsOf(srv).Needed()
+	if v.login == nil && hasLogins { // the node is starting, or the visitor lacks a certificate
+		stats = stats.WithoutUsers()
+	}
+	return stats, nil
 }

@@ -37,6 +37,8 @@ type rig struct {
 	console *Console
 	mux     *http.ServeMux
 	client  net.Conn
+
+	needsCertificate bool
 }
 
 func must[T any](value T, err error) T {
@@ -70,7 +72,7 @@ func newRig(t *testing.T, protected bool) *rig {
 		Log: slog.New(slog.DiscardHandler), Store: store, Meter: usage.New(store, dir, time.Minute), Core: func() *cluster.Node { return core }, Server: serving,
 		Backups: backuprunner.New(backuprunner.Options{Store: store}), Upgrade: func() *member.Upgrade { return nil },
 	})
-	gate := login.NewGate(login.Options{Server: serving, Advertised: "node1.example", NeedsCertificate: func() bool { return false }})
+	gate := login.NewGate(login.Options{Server: serving, Advertised: "node1.example", NeedsCertificate: func() bool { return r.needsCertificate }})
 	r.console = New(Options{API: api, Server: serving, Gate: gate})
 	r.console.Register(r.mux)
 	r.client = must(net.Dial("tcp", ln.Addr().String()))

@@ -12,6 +12,8 @@ scrape_configs:
   scheme: https
   tls_config:
     ca_file: ca.crt
+  # Only the metrics by user need a login. The user needs no rights.
+  # basic_auth: {username: prometheus, password_file: rondo-password}
   static_configs:
   - targets: ["10.0.0.1:18379", "10.0.0.2:18379", "10.0.0.3:18379"]
 

@@ -119,6 +119,8 @@ tier:
 monitoring:
   # A PodMonitor for the Prometheus Operator.
   podMonitor: false
+  # A Secret with the keys username and password of one of the users. Without it, the PodMonitor gets no metrics by user.
+  loginSecret: ""
   # A PrometheusRule, and a ConfigMap for Grafana's sidecar. Both cover all clusters, so turn them on in only one release.
   alerts: false
   dashboard: false

@@ -19,6 +19,11 @@ spec:
     # A pod's name survives a restart, and its address does not.
     relabelings:
     - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
+    {{- with .Values.monitoring.loginSecret }}
+    basicAuth:
+      username: {name: {{ quote . }}, key: username}
+      password: {name: {{ quote . }}, key: password}
+    {{- end }}
     {{- if .Values.tls.clients.enabled }}
     scheme: https
     tlsConfig:
