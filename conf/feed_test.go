@@ -34,7 +34,7 @@ func TestFeedSettingsInAFile(t *testing.T) {
 		file, got := fileWith(t, line), refused
 		l, err := Load(nil, file, nil)
 		if err == nil { // the value must survive CONFIG REWRITE
-			if err := Rewrite(l.Config, []string{name}); err != nil {
+			if err := Rewrite(l.Config, []string{name}, nil); err != nil {
 				t.Fatal(err)
 			}
 			l, err = Load(nil, file, nil)

@@ -286,7 +286,7 @@ func TestRewriteFindsAKeyOutsideItsFirstGroup(t *testing.T) {
 		c, err := loadConfig(nil, file, nil)
 		if err == nil {
 			c.CacheRows = 2 * gb
-			err = Rewrite(c, []string{"cache.rows"})
+			err = Rewrite(c, []string{"cache.rows"}, nil)
 		}
 		if err == nil {
 			c, err = loadConfig(nil, file, nil)
@@ -304,7 +304,7 @@ func TestRewrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.MaxClients, c.CacheRows, c.RequirePass, c.IdleTimeout = 7, 2*gb, "no", time.Minute
-	if err := Rewrite(c, []string{"maxclients", "cache.rows", "requirepass", "timeout"}); err != nil {
+	if err := Rewrite(c, []string{"maxclients", "cache.rows", "requirepass", "timeout"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(file)
@@ -326,10 +326,10 @@ func TestRewrite(t *testing.T) {
 	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), ".*")); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
-	if err := Rewrite(Default(), []string{"timeout"}); !errors.Is(err, ErrNoFile) {
+	if err := Rewrite(Default(), []string{"timeout"}, nil); !errors.Is(err, ErrNoFile) {
 		t.Errorf("without a file: %v", err)
 	}
-	if err := Rewrite(c, []string{"tmieout"}); err == nil || !strings.Contains(err.Error(), `did you mean "timeout"?`) {
+	if err := Rewrite(c, []string{"tmieout"}, nil); err == nil || !strings.Contains(err.Error(), `did you mean "timeout"?`) {
 		t.Errorf("unknown name: %v", err)
 	}
 }

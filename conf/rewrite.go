@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -25,7 +26,10 @@ var ErrNoFile = errors.New("the node was started without a configuration file")
 // replaced whole: a crash leaves the old file or the new one. That takes write
 // access to its directory. A file that gets a secret loses all permissions of
 // other users.
-func Rewrite(c Config, names []string) error {
+//
+// entries has rules by the name of a user. They replace the user's entry in
+// the setting users, or add one. Empty rules remove the entry.
+func Rewrite(c Config, names []string, entries map[string]string) error {
 	if c.File == "" {
 		return ErrNoFile
 	}
@@ -41,11 +45,53 @@ func Rewrite(c Config, names []string) error {
 		for i, s := range changed {
 			setNode(m, names[i], s.Get(c))
 		}
+		setEntries(m, entries)
 	})
 	if err != nil {
 		return err
 	}
-	return replaceFile(c.File, content, slices.ContainsFunc(changed, func(s Setting) bool { return s.Secret }))
+	return replaceFile(c.File, content, len(entries) > 0 || slices.ContainsFunc(changed, func(s Setting) bool { return s.Secret }))
+}
+
+// FitsRules reports whether a file can hold these rules of a user unchanged.
+func FitsRules(rules string) bool {
+	parsed, err := parseRules(textNode(rules), "")
+	return err == nil && parsed == rules && utf8.ValidString(rules)
+}
+
+func textNode(text string) *yaml.Node {
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+}
+
+// setEntries changes entries of the setting users, as described at Rewrite. REQUIRES: the setting is valid.
+func setEntries(m *yaml.Node, entries map[string]string) {
+	if len(entries) == 0 {
+		return
+	}
+	if _, _, at := findNode(m, "users"); at < 0 {
+		setNode(m, "users", "")
+	}
+	group, _, at := findNode(m, "users")
+	list := group.Content[at]
+	if list.Kind != yaml.SequenceNode { // the list is written as a text, which may be empty
+		var doc yaml.Node
+		_ = yaml.Unmarshal([]byte(list.Value), &doc)
+		list = &yaml.Node{Kind: yaml.SequenceNode}
+		if len(doc.Content) > 0 {
+			list.Content = doc.Content[0].Content
+		}
+		group.Content[at] = list
+	}
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
+		list.Content = slices.DeleteFunc(list.Content, func(n *yaml.Node) bool {
+			var entry struct{ Name string }
+			return n.Decode(&entry) == nil && entry.Name == name
+		})
+		if rules := entries[name]; rules != "" {
+			fields := []*yaml.Node{textNode("name"), textNode(name), textNode("rules"), textNode(rules)}
+			list.Content = append(list.Content, &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle, Content: fields})
+		}
+	}
 }
 
 // Edited returns the text of a configuration file with the values in set, and without the top-level keys in drop. It does not change the file.
@@ -92,7 +138,7 @@ func edit(file string, change func(m *yaml.Node)) ([]byte, error) {
 
 // setNode changes the key where it stands, flat or nested, or appends it.
 func setNode(m *yaml.Node, name, text string) {
-	value := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
+	value := textNode(text)
 	group, rest, at := findNode(m, name)
 	if at < 0 {
 		group.Content = append(group.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: rest}, value)

@@ -25,7 +25,7 @@ func TestLuaTimeLimitIsAnAlias(t *testing.T) {
 		t.Errorf("file: %v, %v", c.ScriptTime, err)
 	}
 	c.ScriptTime = time.Second
-	if err := Rewrite(c, []string{"busy-reply-threshold"}); err != nil {
+	if err := Rewrite(c, []string{"busy-reply-threshold"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if c, err := loadConfig(nil, file, nil); err != nil || c.ScriptTime != time.Second {

@@ -110,7 +110,7 @@ func TestRewriteKeepsCommentsAndLineEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.MaxClients = 60
-		if err := Rewrite(c, []string{"maxclients"}); err != nil {
+		if err := Rewrite(c, []string{"maxclients"}, nil); err != nil {
 			t.Fatal(err)
 		}
 		b, err := os.ReadFile(file)

@@ -33,25 +33,30 @@ func (n *Node) newAdminToken() string {
 	return token
 }
 
-// joinRules sets what a node shows when it joins, and what it demands of joining nodes. A gossip key or a certificate for links is
-// proof enough. See docs/design/access.md#joining-nodes.
+// joinRules sets what a node shows when it joins, and what it demands of joining nodes. With a gossip key or a certificate for links, a
+// node need not prove a password. See docs/design/access.md#joining-nodes.
 func (n *Node) joinRules(cfg conf.Config, o *peer.Options) error {
-	if cfg.GossipKey != "" || cfg.PeerTLS != "" {
-		return nil
-	}
+	trusted := cfg.GossipKey != "" || cfg.PeerTLS != ""
 	if n.state.Joining() { // a member shows nothing, because it dials whoever asks to join
-		users, err := usersOf(cfg)
+		listed, err := usersOf(cfg)
 		if err != nil {
 			return err
 		}
-		o.Passwords, _ = acl.NewUsers(acl.Options{Own: users, RequirePass: cfg.RequirePass}).AdminPasswords()
+		own := acl.NewUsers(acl.Options{Own: listed, RequirePass: cfg.RequirePass})
+		o.Protection = peer.Protection{Password: !own.Open(), Certificates: needsCertificate(cfg)}
+		if !trusted {
+			o.Passwords, _ = own.AdminPasswords()
+		}
 	}
-	o.Demand = func() (d peer.Demand) {
+	o.Demand = func() peer.Demand {
 		srv := n.serving.Load()
-		switch {
-		case srv == nil:
-			d.Unknown = true
-		case !needsCertificate(*n.settings.current()):
+		d := peer.Demand{Unknown: srv == nil, Open: trusted}
+		d.Protection.Certificates = needsCertificate(*n.settings.current())
+		if srv == nil {
+			return d
+		}
+		d.Protection.Password = !server.LoginsOf(srv).Open()
+		if !trusted && !d.Protection.Certificates {
 			d.Passwords, d.Open = server.LoginsOf(srv).AdminPasswords()
 		}
 		return d

@@ -62,7 +62,8 @@ func (n *Node) openCatalog() (*catalog.Catalog, error) {
 	if err := n.saveNow(catalogMissingState, []byte(missingDamaged)); err != nil {
 		return nil, err
 	}
-	return c, n.saveNow(catalogState, nil)
+	// Without its memory the node offers its configuration again, so it has a password even if no other node has the list.
+	return c, errors.Join(n.saveNow(loginsState, nil), n.saveNow(catalogState, nil))
 }
 
 // saveNow saves a state and syncs it under every policy of durability: a leaving node relies on that.
@@ -94,9 +95,11 @@ func (n *Node) awaitCatalog(ctx context.Context, cfg conf.Config, ln listeners) 
 
 // replaceCatalog waits without a limit for the catalog of the other nodes, since the node's file alone may admit anyone.
 func (n *Node) replaceCatalog(ctx context.Context, cfg conf.Config, ln listeners, damaged bool) error {
+	alone := n.state == nil || len(n.state.Ring().Members()) == 1
+	hasLogins := alone || n.settings.restrictsAccess() // a member without logins of its own would serve the cluster's keys to anyone
 	switch {
-	case cfg.AcceptDataLoss:
-	case damaged && (n.state == nil || len(n.state.Ring().Members()) == 1):
+	case damaged && cfg.AcceptDataLoss && hasLogins:
+	case damaged && alone:
 		return fmt.Errorf("the users, ring-wide settings and function libraries in %s are damaged, and no other node has them: "+
 			"restore a backup, or start with --accept-data-loss to use only the configuration file", cfg.Dir)
 	default:

@@ -21,6 +21,7 @@ import (
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/internal/stdx"
+	"github.com/rondokv/rondo/node/userlist"
 	"github.com/rondokv/rondo/server/acl"
 )
 
@@ -45,6 +46,7 @@ type configEdits struct {
 	source  func(setting string) string
 	save    func(state []byte) error
 	log     *slog.Logger
+	logins  *logins
 	atStart map[string]configValue
 	reads   stdx.DetachGate
 
@@ -58,8 +60,9 @@ type configEdits struct {
 
 // newConfigEdits compares the configuration with the state that save got last. Without that state, nothing counts as edited.
 // REQUIRES: the catalog has only the records of the node's last run.
-func newConfigEdits(cfg conf.Config, o settingsOptions, state []byte, save func([]byte) error) (*configEdits, error) {
-	e := &configEdits{cfg: cfg, source: o.source, save: save, log: o.log, pending: map[string]configValue{}, seen: o.records.Snapshot()}
+func newConfigEdits(s *settings, state []byte, save func([]byte) error) (*configEdits, error) {
+	cfg, o := s.own(), s.settingsOptions
+	e := &configEdits{cfg: cfg, source: o.source, save: save, log: o.log, logins: &s.logins, pending: map[string]configValue{}, seen: o.records.Snapshot()}
 	if err := json.Unmarshal(state, &e.known); err != nil || e.known.Sums == nil {
 		e.known = fingerprints{Salt: rand.Text(), Sums: map[string]string{}}
 	}
@@ -71,8 +74,9 @@ func newConfigEdits(cfg conf.Config, o settingsOptions, state []byte, save func(
 	}
 	for key, v := range e.atStart {
 		_, overridden := v.override(e.seen)
+		noRate := v.part.Name == userlist.Rate && v.user.Rate == 0 // 0.8 knows no rates
 		switch {
-		case first, e.known.Sums[key] == "" && (key == requirePassKey || v.part.name == ratePart && v.user.Rate == 0): // 0.8 knows no rates
+		case first, e.known.Sums[key] == "" && (key == requirePassKey || noRate):
 			e.known.Sums[key] = e.known.of(v)
 		case o.restarted || !e.isEditLocked(key, v):
 		case overridden && e.concernsRecordLocked(key, v):
@@ -114,7 +118,7 @@ func (e *configEdits) valuesLocked(cfg conf.Config, given func(setting string) b
 // concernsRecordLocked reports whether an edit changes the record that overrides it. An entry that returns changes nothing by itself.
 // An entry that was removed under release 0.8 does not delete a namesake that a command has created.
 func (e *configEdits) concernsRecordLocked(key string, v configValue) bool {
-	if v.part.name != entryPart {
+	if v.part.Name != entryPart {
 		return true
 	}
 	u, _ := acl.Recorded(e.seen, v.record)
@@ -130,12 +134,13 @@ func (e *configEdits) follow(seen *catalog.Snapshot) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	before := e.seen
+	e.rereadLocked() // before the change, which is later than the file
 	e.seen = seen
 	e.settleWhereLocked(func(key string, v configValue) bool {
 		old, had := v.override(before)
 		now, has := v.override(seen)
 		if own := e.atStart[key].user; has && !had && own != nil {
-			return now != v.part.text(own) // the first command for a user copies the parts that it does not change
+			return now != v.part.Text(own) // the first command for a user copies the parts that it does not change
 		}
 		return now != old || has != had
 	})
@@ -145,6 +150,7 @@ func (e *configEdits) follow(seen *catalog.Snapshot) {
 func (e *configEdits) rewritten(names []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.rereadLocked()
 	e.settleWhereLocked(func(_ string, v configValue) bool { return slices.Contains(names, v.record) })
 }
 
@@ -169,7 +175,6 @@ func (e *configEdits) published(records []string) {
 }
 
 func (e *configEdits) settleWhereLocked(settles func(key string, v configValue) bool) {
-	e.rereadLocked()
 	settled := maps.Clone(e.pending)
 	maps.Copy(settled, e.next)
 	maps.DeleteFunc(settled, func(key string, v configValue) bool { return !settles(key, v) })
@@ -235,7 +240,11 @@ func (e *configEdits) rereadLocked() {
 		return
 	}
 	e.file = now.content
-	values, err := e.valuesLocked(now.cfg, func(name string) bool { return covered(name) || slices.Contains(now.names, name) })
+	given := func(name string) bool { return covered(name) || slices.Contains(now.names, name) }
+	if file, err := fileOf(now.cfg, given); err == nil {
+		e.logins.notice(file, e.seen)
+	}
+	values, err := e.valuesLocked(now.cfg, given)
 	if err == nil {
 		maps.DeleteFunc(values, func(key string, v configValue) bool { return !e.isEditLocked(key, v) })
 		e.next = values
@@ -249,46 +258,87 @@ func isLineOf(file, source string) bool { return strings.HasPrefix(source, filep
 const publishRetry = time.Second
 
 // trackEdits begins to look for edits of the configuration. REQUIRES: as newConfigEdits.
-func (s *settings) trackEdits(load func(name string) ([]byte, error), save func(name string, state []byte) error) error {
-	state, err := load(configState)
-	if err != nil {
-		s.log.Warn("changes of the configuration since the last start do not replace the values of commands", "reason", err)
+func (s *settings) trackEdits(node uint64, how arrival, load func(name string) ([]byte, error), save func(name string, state []byte) error) error {
+	memory, badMemory := load(loginsState)
+	state, badState := load(configState)
+	if err := errors.Join(badMemory, badState); err != nil {
+		s.log.Warn("changes of the configuration since the last start do not replace the values of the cluster", "reason", err)
 	}
-	s.edits, err = newConfigEdits(s.own(), s.settingsOptions, state, func(state []byte) error { return save(configState, state) })
+	err := s.openLogins(node, how, memory, func(state []byte) error { return save(loginsState, state) })
+	if err != nil {
+		return err
+	}
+	s.edits, err = newConfigEdits(s, state, func(state []byte) error { return save(configState, state) })
 	return err
+}
+
+// publication is one attempt to apply the edits of the configuration.
+type publication struct {
+	edits    catalog.Edits
+	done     []string // the records whose edits need no further attempt
+	replaced []string // those of done in which an edit replaces the value of a command
+	refused  error
+}
+
+// planEdits returns the change that applies the edits to a catalog.
+func (s *settings) planEdits(seen *catalog.Snapshot) publication {
+	p := publication{edits: catalog.Edits{}}
+	ofLogins, list := s.logins.unsettled(), userlist.In(seen)
+	if ofLogins != nil {
+		list = ofLogins.Apply(list, seen, s.ring.memberIDs())
+	}
+	for record, values := range s.edits.unpublished() {
+		if v := values[0]; v.user != nil {
+			values = slices.DeleteFunc(values, func(v configValue) bool { return ofLogins != nil && !ofLogins.Override(&list, v.listKey()) })
+			if len(values) > 0 {
+				putUserParts(p.edits, seen, values)
+			}
+		} else if err := s.checkRingValue(v.row, v.text); err != nil {
+			p.refused = errors.Join(p.refused, fmt.Errorf("%s: %w", record, err))
+			continue
+		} else {
+			p.edits.Put(seen, catalog.Settings, record, v.text)
+		}
+		p.done = append(p.done, record)
+		if len(values) > 0 {
+			p.replaced = append(p.replaced, record)
+		}
+	}
+	list.Put(p.edits, seen)
+	return p
+}
+
+// hasEdits reports whether the configuration has new values that the cluster has not judged.
+func (s *settings) hasEdits() bool {
+	ofLogins := s.logins.unsettled()
+	return len(s.edits.unpublished()) > 0 || ofLogins != nil && ofLogins.Any()
 }
 
 // publishEdits applies the edited values on all nodes, as commands would. A refused value does not hold back the others.
 func (s *settings) publishEdits() error {
-	if s.edits == nil || len(s.edits.unpublished()) == 0 {
-		return nil
-	}
-	var done []string
-	var refused error
-	err := s.records.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
-		edits := catalog.Edits{}
-		done, refused = nil, nil
-		for record, values := range s.edits.unpublished() {
-			if v := values[0]; v.user != nil {
-				putUserParts(edits, seen, values)
-			} else if err := s.checkRingValue(v.row, v.text); err != nil {
-				refused = errors.Join(refused, fmt.Errorf("%s: %w", record, err))
-				continue
-			} else {
-				edits.Put(seen, catalog.Settings, record, v.text)
-			}
-			done = append(done, record)
+	var p publication
+	if s.hasEdits() || len(s.planEdits(s.records.Snapshot()).edits) > 0 {
+		err := s.records.ChangeEverywhere(func(seen *catalog.Snapshot) (catalog.Edits, error) {
+			p = s.planEdits(seen)
+			return p.edits, nil
+		})
+		if err != nil {
+			return err
 		}
-		return edits, nil
-	})
-	if err != nil {
-		return err
 	}
-	s.edits.published(done)
-	for _, record := range done {
+	s.edits.published(p.done)
+	s.logins.settle(s.records.Snapshot())
+	for _, record := range p.replaced {
 		s.log.Info("a changed value of the configuration replaces the value of a command on all nodes", "name", record)
 	}
-	return refused
+	return p.refused
+}
+
+// leavesOffers reports whether another node should store the first list of users. All founders would otherwise compete for a turn.
+func (s *settings) leavesOffers() bool {
+	ofLogins := s.logins.unsettled()
+	leads := ofLogins == nil || ofLogins.Node == slices.Min(s.ring.memberIDs())
+	return !leads && !s.hasEdits() && userlist.HasOffers(s.records.Snapshot())
 }
 
 // editPublisher repeats settings.publishEdits until it succeeds. The zero value is ready.
@@ -299,18 +349,19 @@ type editPublisher struct {
 
 // start makes the first attempt before it returns, so that the first client meets no old password.
 func (p *editPublisher) start(ctx context.Context, s *settings) {
-	err := s.publishEdits()
-	if err == nil {
-		return
+	if !s.leavesOffers() {
+		err := s.publishEdits()
+		if err == nil {
+			return
+		}
+		s.log.Warn("a changed value of the configuration is not applied yet", "reason", err)
 	}
-	s.log.Warn("a changed value of the configuration is not applied yet", "reason", err)
 	ctx, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	p.running.Go(func() {
-		for err != nil {
-			if stdx.Sleep(ctx, publishRetry) != nil {
+		for stdx.Sleep(ctx, publishRetry) == nil {
+			if s.publishEdits() == nil {
 				return
 			}
-			err = s.publishEdits()
 		}
 	})
 }
@@ -320,44 +371,4 @@ func (p *editPublisher) close() {
 		p.cancel()
 	}
 	p.running.Wait()
-}
-
-// Rewrite implements server.ConfigTable.
-func (s *settings) Rewrite() error {
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	cfg, names := s.commanded()
-	ctx, cancel := context.WithTimeout(context.Background(), filePatience)
-	defer cancel()
-	err := stdx.Detach(ctx, &s.rewrites, func() error { return conf.Rewrite(cfg, names) })
-	if err != nil {
-		return err
-	}
-	s.rewritten = names
-	if s.edits != nil {
-		s.edits.rewritten(names)
-	}
-	return nil
-}
-
-// commanded returns the values in force, and the names of those that commands have changed. REQUIRES: s.changing is held.
-func (s *settings) commanded() (cfg conf.Config, names []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	cfg, names = *s.current(), slices.Concat(s.changed, s.fromRing, s.rewritten)
-	if _, overridden := s.seen.Get(catalog.Users, acl.PasswordRecord); overridden {
-		names = slices.DeleteFunc(names, func(name string) bool { return name == acl.PasswordRecord })
-		switch u, _ := acl.Recorded(s.seen, acl.PasswordRecord); {
-		case u != nil && u.NoPass:
-			cfg.RequirePass, names = "", append(names, acl.PasswordRecord)
-		case u != nil && s.password != "" && u.HasPassword(s.password):
-			cfg.RequirePass, names = s.password, append(names, acl.PasswordRecord)
-		case u == nil || !u.HasPassword(cfg.RequirePass):
-			s.log.Warn("CONFIG REWRITE has not written requirepass, because this node knows only its hash: send CONFIG SET requirepass to this node first")
-		case isLineOf(cfg.File, s.source(acl.PasswordRecord)): // a password from a variable stays out of the file
-			names = append(names, acl.PasswordRecord)
-		}
-	}
-	slices.Sort(names)
-	return cfg, slices.Compact(names)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/node/userlist"
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/acl"
 )
@@ -118,7 +119,7 @@ func (s *settings) setInRing(changes []assignment) error {
 
 // putPassword adds a new requirepass to a change. A tool that writes back the hash from CONFIG GET must not make that the password.
 func (s *settings) putPassword(edits catalog.Edits, seen *catalog.Snapshot, password string) {
-	if hash, _ := acl.ShownPassword(seen); hash == "" || password != hash {
+	if hash := s.logins.defaultUser(seen).ShownPassword(); hash == "" || password != hash {
 		acl.PutPassword(edits, seen, password)
 		s.rememberPassword(password)
 	}
@@ -221,37 +222,15 @@ type configValue struct {
 
 	row     conf.Setting // of a setting
 	user    *acl.User    // nil for a setting
-	part    userPart
+	part    userlist.Part
 	removed bool // the part is entryPart, and the entry is gone
 }
 
-// userPart is a part of a user that is edited by itself. So new rules in the file do not bring back a password that a command has removed.
-type userPart struct {
-	name string
-	text func(*acl.User) string
-	copy func(to, from *acl.User)
-}
-
 const (
-	passwordsPart = "passwords"
-	entryPart     = "entry"
-	ratePart      = "rate"
+	entryPart = "entry"
 	// requirePassKey is the key of the default user's passwords among the configValues.
-	requirePassKey = acl.PasswordRecord + " " + passwordsPart
+	requirePassKey = acl.PasswordRecord + " " + userlist.Passwords
 )
-
-func userParts() []userPart {
-	return []userPart{
-		{
-			passwordsPart, func(u *acl.User) string { return fmt.Sprintf("%t %x", u.NoPass, u.Passwords) },
-			func(to, from *acl.User) { to.NoPass, to.Passwords = from.NoPass, from.Passwords },
-		},
-		{"off", func(u *acl.User) string { return fmt.Sprint(u.Off) }, func(to, from *acl.User) { to.Off = from.Off }},
-		{"rights", func(u *acl.User) string { return u.Rights.String() }, func(to, from *acl.User) { to.Rights = from.Rights }},
-		{"levels", func(u *acl.User) string { return u.Levels.Words() }, func(to, from *acl.User) { to.Levels = from.Levels }},
-		{ratePart, func(u *acl.User) string { return strconv.Itoa(u.Rate) }, func(to, from *acl.User) { to.Rate = from.Rate }},
-	}
-}
 
 // configValues returns the values of a configuration, by the name of their record and part. These keys and the texts are fingerprinted
 // on the disk, so a release that changes their form must rename configState.
@@ -271,14 +250,14 @@ func configValues(cfg conf.Config, given func(setting string) bool) (map[string]
 	if err != nil {
 		return nil, err
 	}
-	texts := acl.NewUsers(acl.Options{Own: neutral})
+	texts := acl.Configure(neutral, "").Users
 	listsDefault := slices.ContainsFunc(listed, func(u acl.User) bool { return u.Name == acl.DefaultUser })
-	for _, u := range acl.NewUsers(acl.Options{Own: listed, RequirePass: cfg.RequirePass}).All() {
-		for _, part := range userParts() {
-			v := configValue{record: acl.UserRecord + u.Name, text: part.text(texts.Get(u.Name)), user: u, part: part}
-			if u.Name == acl.DefaultUser && part.name == passwordsPart {
+	for _, u := range acl.Configure(listed, cfg.RequirePass).Users {
+		for _, part := range userlist.Parts() {
+			v := configValue{record: acl.UserRecord + u.Name, text: part.Text(texts[u.Name]), user: u, part: part}
+			if u.Name == acl.DefaultUser && part.Name == userlist.Passwords {
 				v.record, v.implied = acl.PasswordRecord, u.NoPass
-				v.text = part.text(withPassword(texts.Get(u.Name), cfg.RequirePass))
+				v.text = part.Text(withPassword(texts[u.Name], cfg.RequirePass))
 			} else if u.Name == acl.DefaultUser {
 				v.implied = !listsDefault
 			}
@@ -299,7 +278,7 @@ func withPassword(u *acl.User, password string) *acl.User {
 
 // userOfPasswordsKey returns the name of a user other than the default user, if a key of configValues is that of its passwords.
 func userOfPasswordsKey(key string) (name string, ok bool) {
-	record, ofPasswords := strings.CutSuffix(key, " "+passwordsPart)
+	record, ofPasswords := strings.CutSuffix(key, " "+userlist.Passwords)
 	name, ofUser := strings.CutPrefix(record, acl.UserRecord)
 	return name, ofUser && ofPasswords
 }
@@ -307,14 +286,22 @@ func userOfPasswordsKey(key string) (name string, ok bool) {
 // entryOf returns the value that says whether a user has an entry. listed is nil if it has none. Only a command that changes the
 // passwords overtakes a removal.
 func entryOf(name string, listed *acl.User) configValue {
-	part := userPart{entryPart, userParts()[0].text, func(_, _ *acl.User) {}}
+	part := userlist.Part{Name: entryPart, Text: userlist.Parts()[0].Text, Copy: func(_, _ *acl.User) {}}
 	return configValue{
 		record: acl.UserRecord + name, text: strconv.FormatBool(listed != nil), user: cmp.Or(listed, &acl.User{Name: name}), part: part, removed: listed == nil,
 	}
 }
 
 // key returns the key of a part of a user among the configValues.
-func (v configValue) key() string { return v.record + " " + v.part.name }
+func (v configValue) key() string { return v.record + " " + v.part.Name }
+
+// listKey returns the key of a part of a user in the cluster's list.
+func (v configValue) listKey() userlist.Key {
+	if v.part.Name == entryPart {
+		return userlist.KeyOf(v.user.Name, userlist.Passwords)
+	}
+	return userlist.KeyOf(v.user.Name, v.part.Name)
+}
 
 // override returns what commands have made of the value, and whether they have touched its record.
 func (v configValue) override(seen *catalog.Snapshot) (text string, found bool) {
@@ -325,7 +312,7 @@ func (v configValue) override(seen *catalog.Snapshot) (text string, found bool) 
 	if u == nil {
 		return "deleted", found
 	}
-	return v.part.text(u), true
+	return v.part.Text(u), true
 }
 
 // putUserParts adds edited parts of one user's record to a change. Only new passwords bring a deleted user back.
@@ -336,10 +323,10 @@ func putUserParts(edits catalog.Edits, seen *catalog.Snapshot, parts []configVal
 		acl.PutDeletion(edits, seen, record)
 	case u != nil:
 		for _, v := range parts {
-			v.part.copy(u, configured)
+			v.part.Copy(u, configured)
 		}
 		acl.PutUser(edits, seen, record, *u)
-	case slices.ContainsFunc(parts, func(v configValue) bool { return v.part.name == passwordsPart }):
+	case slices.ContainsFunc(parts, func(v configValue) bool { return v.part.Name == userlist.Passwords }):
 		acl.PutUser(edits, seen, record, *configured)
 	}
 }

@@ -184,14 +184,15 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	}
 	n.settings = newSettings(cfg, settingsOptions{log: n.log, level: o.LogLevel, records: n.catalog, ring: n, source: o.Source, restarted: o.restarted})
 	n.settings.clientCerts = clientCerts
-	err = n.settings.trackEdits(n.store.LoadState, n.saveNow)
-	if err != nil {
-		return nil, err
-	}
 	n.startTier(ctx, storeOptions.Tier)
 	n.scripts = n.newScripts(cfg)
 	n.meter = usage.New(n.store, cfg.Dir, cfg.AdviseWindow)
 	if n.state, err = openState(cfg, n); err != nil {
+		return nil, err
+	}
+	id, _, _ := n.store.Identity()
+	err = n.settings.trackEdits(uint64(id), n.arrival(), n.store.LoadState, n.saveNow)
+	if err != nil {
 		return nil, err
 	}
 	if d := n.state.Document(); d != nil {

@@ -77,7 +77,7 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 		n.catalog.Refresh()
 		running := n.catalog.Snapshot()
 		lineage := lineageIn(running).With(n.lineNodes()) // the switch ends the running cluster, so its backups become those of the restored cluster
-		return adoption{own: n.settings.own(), running: running, later: later, lineage: lineage}.applyAndCompare(s)
+		return adoption{own: n.settings.own(), running: running, later: later, lineage: lineage, replaces: true}.applyAndCompare(s)
 	}
 	carry := &carrier{standby: n.standby(cfg), store: n.store, log: n.log}
 	n.catalog.Watch(carry.follow)

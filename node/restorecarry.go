@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -50,7 +51,7 @@ func (c *carrier) follow(*catalog.Snapshot) {
 // carryLocked takes the fingerprints too, so that an edit of the configuration file which waits for a restart remains an edit.
 func (c *carrier) carryLocked() error {
 	states := map[string][]byte{}
-	for _, name := range []string{catalogState, configState} {
+	for _, name := range []string{catalogState, configState, loginsState} {
 		states[name], _ = c.store.LoadState(name) // a damaged store must not prevent its own replacement
 	}
 	return c.standby.Carry(states)
@@ -71,7 +72,7 @@ func (n *Node) receiveCarried(cfg conf.Config) error {
 }
 
 func keepCarried(states map[string][]byte, s stateStore) error {
-	if err := s.SaveState(configState, states[configState]); err != nil {
+	if err := errors.Join(s.SaveState(configState, states[configState]), s.SaveState(loginsState, states[loginsState])); err != nil {
 		return err
 	}
 	restored, err := restoredCatalog(s)

@@ -11,6 +11,7 @@ import (
 	"github.com/rondokv/rondo/backup/repository"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/node/userlist"
 	"github.com/rondokv/rondo/server/acl"
 )
 
@@ -20,6 +21,8 @@ type adoption struct {
 	running *catalog.Snapshot // empty if no cluster runs
 	later   *catalog.Snapshot // from the continuous backup; may be nil
 	lineage repository.Lineage
+	// replaces says that the store replaces that of a running node.
+	replaces bool
 }
 
 // apply changes the catalog of a store, and returns it. It returns nil for an unreadable catalog, which the node's start deals with.
@@ -30,6 +33,9 @@ func (a adoption) apply(s stateStore) (_ *catalog.Snapshot, warnings []string, e
 	}
 	if a.later != nil {
 		err = c.Merge(a.later, func(catalog.Kind, catalog.Stamp) bool { return true })
+	}
+	if a.replaces { // the files of another time or cluster add no login
+		err = errors.Join(err, c.Drop(catalog.Logins))
 	}
 	// A shorter time from the backup would prune backups that the operator keeps now.
 	const keep = "backup.keep"
@@ -60,13 +66,13 @@ func (a adoption) applyAndCompare(s stateStore) (warnings []string, err error) {
 	if restored == nil { // the node fetches the catalog from the other members
 		return []string{"this node's copy of the users and settings is unreadable, so their changes are not listed"}, nil
 	}
-	listed, err := usersOf(a.own)
+	before, after := usersInForce(a.running), usersInForce(restored)
 	return slices.Concat(warnings,
 		settingChanges(a.own, a.running, restored),
-		passwordChange(a.own, a.running, restored),
-		namedChanges("users", userTexts(listed, a.running), userTexts(listed, restored)),
+		passwordChange(before[acl.DefaultUser], after[acl.DefaultUser]),
+		namedChanges("users", userTexts(before), userTexts(after)),
 		namedChanges("function libraries", maps.Collect(a.running.All(catalog.Libraries)), maps.Collect(restored.All(catalog.Libraries))),
-	), err
+	), nil
 }
 
 func settingChanges(own conf.Config, before, after *catalog.Snapshot) (changes []string) {
@@ -88,42 +94,28 @@ func settingChanges(own conf.Config, before, after *catalog.Snapshot) (changes [
 	return changes
 }
 
-func passwordChange(own conf.Config, before, after *catalog.Snapshot) []string {
-	inForce := func(seen *catalog.Snapshot) string {
-		if shown, found := acl.ShownPassword(seen, own.RequirePass); found {
-			return shown
-		}
-		return own.RequirePass
-	}
-	switch from, to := inForce(before), inForce(after); {
-	case from == to:
+func usersInForce(seen *catalog.Snapshot) map[string]*acl.User {
+	return userlist.In(seen).InForce(seen)
+}
+
+func passwordChange(before, after *acl.User) []string {
+	switch text := userlist.Parts()[0].Text; {
+	case text(before) == text(after):
 		return nil
-	case to == "":
+	case after.NoPass:
 		return []string{"the restore removes the password in requirepass"}
 	}
 	return []string{"the restore changes the password in requirepass"}
 }
 
-// userTexts returns a comparable text for each user. listed has the users of the node's configuration.
-func userTexts(listed []acl.User, seen *catalog.Snapshot) map[string]string {
+// userTexts returns a comparable text for each user.
+func userTexts(users map[string]*acl.User) map[string]string {
 	texts := map[string]string{}
-	add := func(u *acl.User) {
-		texts[u.Name] = ""
-		for _, part := range userParts() {
-			if u.Name != acl.DefaultUser || part.name != passwordsPart { // see passwordChange
-				texts[u.Name] += part.text(u) + "\n"
+	for name, u := range users {
+		for _, part := range userlist.Parts() {
+			if name != acl.DefaultUser || part.Name != userlist.Passwords { // see passwordChange
+				texts[name] += part.Text(u) + "\n"
 			}
-		}
-	}
-	for _, u := range acl.NewUsers(acl.Options{Own: listed}).All() {
-		add(u)
-	}
-	for record := range seen.All(catalog.Users) {
-		name, ofUser := strings.CutPrefix(record, acl.UserRecord)
-		if u, _ := acl.Recorded(seen, record); ofUser && u != nil {
-			add(u)
-		} else if ofUser {
-			delete(texts, name)
 		}
 	}
 	return texts

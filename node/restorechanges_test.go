@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
+	"github.com/rondokv/rondo/node/userlist"
 	"github.com/rondokv/rondo/server/acl"
 )
 
@@ -31,7 +32,7 @@ func rotate(edits catalog.Edits, seen *catalog.Snapshot) { acl.PutPassword(edits
 
 func wantRotated(t *testing.T, s restoredStates) {
 	t.Helper()
-	if shown, _ := acl.ShownPassword(s.catalog(t).Snapshot(), "rotated", "secret"); shown != "rotated" {
+	if shown := usersInForce(s.catalog(t).Snapshot())[acl.DefaultUser].ShownPassword("rotated", "secret"); shown != "rotated" {
 		t.Errorf("the password is %q", shown)
 	}
 }
@@ -104,5 +105,16 @@ func TestChangeDuringTheSwitchIsCarried(t *testing.T) {
 	delete(restored, configState)
 	if err := arrive(); err != nil || restored[configState] != nil {
 		t.Errorf("the next start has got the states again, or: %v", err)
+	}
+}
+
+func TestOnlyARestoreByNodeTakesTheConfiguredUsers(t *testing.T) {
+	for _, replaces := range []bool{true, false} {
+		restored := backedUp(t, nil)
+		change(t, restored, userlist.List{Configured: acl.Configure(nil, "of the backup")}.Put)
+		seen, _, err := adoption{running: noRecords(), replaces: replaces}.apply(restored)
+		if err != nil || userlist.In(seen).Users[acl.DefaultUser].Open() != replaces {
+			t.Errorf("with a running node: %t; error %v", replaces, err)
+		}
 	}
 }

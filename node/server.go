@@ -106,7 +106,8 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		WaitingBytes:     cfg.MemoryLimit / 8, // 0 if there is no limit; then the server's default applies
 		Pushers:          n.sizes.Pushers,
 		Users:            users, RequirePass: cfg.RequirePass, RecoverAccess: cfg.RecoverAccess, Catalog: n.catalog,
-		Version: n.version, ConfigFile: cfg.File, SpoolDir: engine.DirOf(n.store).Anchor(),
+		SharedUsers: n.settings.logins.configured,
+		Version:     n.version, ConfigFile: cfg.File, SpoolDir: engine.DirOf(n.store).Anchor(),
 		Retired:  map[string]string{conf.Retired: new(conf.RetiredError).Error()},
 		Settings: serverSettings(cfg), Config: n.settings,
 		EngineInfo: func() []server.Figure {

@@ -26,6 +26,7 @@ type settings struct {
 	settingsOptions
 	clientCerts *credentials // for client connections; nil: TLS is off
 	edits       *configEdits // nil: edits of the configuration are not tracked
+	logins      logins
 
 	inForce atomic.Pointer[conf.Config] // replaced as a whole, never changed
 
@@ -59,12 +60,14 @@ type settingsOptions struct {
 type ringView interface {
 	// reachesAll reports whether all members are reachable.
 	reachesAll() bool
+	// memberIDs returns the ids of all members, or only that of a standalone node.
+	memberIDs() []uint64
 	// checkFeed returns why the change feed cannot begin in a database. It may wait for other nodes.
 	checkFeed(db uint8) error
 }
 
 func newSettings(cfg conf.Config, o settingsOptions) *settings {
-	s := &settings{settingsOptions: o, ownCfg: cfg}
+	s := &settings{settingsOptions: o, ownCfg: cfg, logins: logins{log: o.log}}
 	o.records.Watch(func(seen *catalog.Snapshot) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -153,8 +156,9 @@ func (s *settings) Watch(apply func(server.Settings)) {
 
 // restrictsAccess reports whether the node has a password or users.
 func (s *settings) restrictsAccess() bool {
-	cfg := s.current()
-	return cfg.RequirePass != "" || cfg.Users != "" || s.records.Snapshot().Latest(catalog.Users) != 0
+	seen := s.records.Snapshot()
+	users := s.logins.configured(seen).Users
+	return len(users) > 1 || !users[acl.DefaultUser].Open() || seen.Latest(catalog.Users) != 0
 }
 
 // Sources implements server.ConfigTable.
@@ -187,9 +191,7 @@ func (s *settings) Items() []server.ConfigItem {
 	defer s.mu.Unlock()
 	if s.items == nil {
 		cfg := *s.current()
-		if shown, found := acl.ShownPassword(s.seen, s.password, cfg.RequirePass); found {
-			cfg.RequirePass = shown
-		}
+		cfg.RequirePass = s.logins.defaultUser(s.seen).ShownPassword(s.password, cfg.RequirePass)
 		s.items = configItems(cfg)
 	}
 	return slices.Clone(s.items)

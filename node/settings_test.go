@@ -21,6 +21,8 @@ type members struct{ down bool }
 
 func (m *members) reachesAll() bool { return !m.down }
 
+func (*members) memberIDs() []uint64 { return []uint64{1} }
+
 func (*members) checkFeed(uint8) error { return nil }
 
 func withCatalog(cfg conf.Config, records *catalog.Catalog) *settings {

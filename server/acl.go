@@ -151,6 +151,7 @@ func (s *Server) openUsers() {
 	id, _ := s.node.Identity()
 	s.users = acl.NewUsers(acl.Options{
 		Own: s.opt.Users, RequirePass: s.opt.RequirePass, Recover: s.opt.RecoverAccess, Catalog: s.opt.Catalog, Node: uint64(id), Logger: s.log,
+		Shared: s.opt.SharedUsers,
 	})
 	s.users.OnChange(func(removed, altered []string) {
 		for _, o := range s.sessions.all() {

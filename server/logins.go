@@ -25,6 +25,9 @@ func LoginsOf(s *Server) Logins { return Logins{s} }
 // Needed reports whether people must log in: the default user has a password or is off, or there are other users.
 func (l Logins) Needed() bool { return l.srv.users.Restricted() }
 
+// Open reports whether clients may work as the default user without a password.
+func (l Logins) Open() bool { return l.srv.users.Open() }
+
 // AdminPasswords is acl.Users.AdminPasswords.
 func (l Logins) AdminPasswords() (hashes [][]byte, open bool) { return l.srv.users.AdminPasswords() }
 

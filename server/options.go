@@ -91,6 +91,8 @@ type Options struct {
 	Users         []acl.User
 	RequirePass   string
 	RecoverAccess bool
+	// SharedUsers is acl.Options.Shared.
+	SharedUsers func(*catalog.Snapshot) acl.Configured
 	// Catalog replicates the changes of users; nil: they are kept in memory.
 	Catalog *catalog.Catalog
 	// Keyspaces are the consistency levels of keys by prefix.

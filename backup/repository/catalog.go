@@ -130,7 +130,7 @@ type catalogMerger struct {
 }
 
 func (m *catalogMerger) addUsers(ctx context.Context, copies []catalogCopy) {
-	m.add(ctx, copies, func(kind catalog.Kind, _ catalog.Stamp) bool { return kind == catalog.Users })
+	m.add(ctx, copies, func(kind catalog.Kind, _ catalog.Stamp) bool { return kind == catalog.Users || kind == catalog.Logins })
 }
 
 // addUntil adds the last copy before a point, and the changes that preceded the point but were uploaded after it.

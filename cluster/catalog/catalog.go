@@ -3,6 +3,7 @@ package catalog
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,7 +64,7 @@ func New(o Options) *Catalog {
 	c := &Catalog{
 		opt:       o,
 		lock:      lock{save: o.SaveGranted, last: ticket{stamp: o.Granted}},
-		deletions: deletions{marker: map[Kind]string{}, listed: map[Kind]map[string]bool{}},
+		deletions: deletions{markers: map[Kind]marker{}},
 	}
 	c.current.Store(newSnapshot(nil))
 	return c
@@ -131,16 +132,33 @@ func (c *Catalog) Import(kind Kind, at Stamp, values map[string]string) error {
 	return c.store(Edit{Clear: true, Put: values}.records(kind, at))
 }
 
+// Offer stores a record without a majority. It has the earliest stamp, so every change of its name wins, also an earlier change.
+func (c *Catalog) Offer(kind Kind, name, value string) error {
+	return c.store(Edit{Put: map[string]string{name: value}}.records(kind, 1))
+}
+
+// Drop forgets all records of some kinds, without tombstones. REQUIRES: no other member has got these records.
+func (c *Catalog) Drop(kinds ...Kind) error {
+	return c.replace(func(before *Snapshot) *Snapshot {
+		return newSnapshot(slices.DeleteFunc(slices.Clone(before.records), func(r record) bool { return slices.Contains(kinds, r.kind) }))
+	})
+}
+
 // store merges records into the catalog, and returns once they are durable.
 func (c *Catalog) store(records []record) error {
 	if len(records) == 0 {
 		return nil
 	}
+	return c.replace(func(before *Snapshot) *Snapshot { return before.merge(records) })
+}
+
+// replace saves, applies and shows the successor of the present snapshot.
+func (c *Catalog) replace(successor func(*Snapshot) *Snapshot) error {
 	c.storing.Lock()
 	defer c.storing.Unlock()
 	before := c.Snapshot()
-	next := before.merge(records)
-	if next == before {
+	next := successor(before)
+	if next.digest == before.digest {
 		return nil
 	}
 	if c.opt.Save != nil {

@@ -35,7 +35,7 @@ func (c *Catalog) Revoke(plan func(*Snapshot) (Edits, error)) error {
 		return err
 	}
 	c.changing.Lock()
-	err = c.write(plan, c.nextStamp(), func(Kind, string) ([]string, bool) { return nil, false })
+	err = c.write(plan, c.nextStamp(), false)
 	c.changing.Unlock()
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func (c *Catalog) change(plan func(*Snapshot) (Edits, error)) (outcome, error) {
 	if r == nil {
 		c.changing.Lock()
 		defer c.changing.Unlock()
-		return outcome{}, c.write(plan, c.nextStamp(), func(Kind, string) ([]string, bool) { return nil, true })
+		return outcome{}, c.write(plan, c.nextStamp(), true)
 	}
 	before := c.Snapshot()
 	last := r.round()
@@ -84,7 +84,7 @@ func (c *Catalog) changeInTurn(r *Replicator, plan func(*Snapshot) (Edits, error
 	if err != nil {
 		return outcome{}, err
 	}
-	err = c.write(plan, t.ticket.stamp, t.listedByAll)
+	err = c.write(plan, t.ticket.stamp, t.grantedByAll())
 	if err != nil {
 		t.abandon()
 		return outcome{}, err
@@ -93,9 +93,9 @@ func (c *Catalog) changeInTurn(r *Replicator, plan func(*Snapshot) (Edits, error
 	return last, last.err(true)
 }
 
-// write stores a change at this node, together with the purges that are due. listedByAll is as turn.listedByAll.
+// write stores a change at this node, together with the purges that are due if all members take part.
 // REQUIRES: c.changing is held.
-func (c *Catalog) write(plan func(*Snapshot) (Edits, error), at Stamp, listedByAll func(Kind, string) ([]string, bool)) error {
+func (c *Catalog) write(plan func(*Snapshot) (Edits, error), at Stamp, withAll bool) error {
 	seen := c.Snapshot()
 	edits, err := plan(seen)
 	if err != nil {
@@ -110,13 +110,7 @@ func (c *Catalog) write(plan func(*Snapshot) (Edits, error), at Stamp, listedByA
 	}
 	next := seen.merge(records)
 	for kind := range edits {
-		if _, due := c.deletions.purge(next, kind); !due {
-			continue
-		}
-		marker, _ := c.deletions.of(kind)
-		listed, complete := listedByAll(kind, marker)
-		c.deletions.list(kind, listed)
-		if purge, due := c.deletions.purge(next, kind); due && complete {
+		if purge, due := c.deletions.purge(next, kind); due && withAll {
 			records = slices.DeleteFunc(records, func(r record) bool { return r.kind == kind })
 			// The change's own tombstones stay, for Snapshot.Deleted.
 			purge.Delete = slices.DeleteFunc(slices.Clone(edits[kind].Delete), func(name string) bool { return !next.Deleted(kind, name) })

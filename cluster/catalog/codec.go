@@ -20,14 +20,6 @@ func appendText(dst []byte, text string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
 }
 
-func appendTexts(dst []byte, texts []string) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(texts)))
-	for _, text := range texts {
-		dst = appendText(dst, text)
-	}
-	return dst
-}
-
 func appendTicket(dst []byte, t ticket) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(t.node)), uint64(t.stamp))
 }
@@ -63,13 +55,6 @@ type decoder struct{ codec.Reader }
 func newDecoder(b []byte) decoder { return decoder{codec.NewReader(b, ErrMalformed)} }
 
 func (d *decoder) text() string { return string(d.Bytes()) }
-
-func (d *decoder) texts() (all []string) {
-	for n := d.Count(1, d.Len()); n > 0 && d.Err() == nil; n-- {
-		all = append(all, d.text())
-	}
-	return all
-}
 
 func (d *decoder) ticket() ticket { return ticket{ring.NodeID(d.Uint64()), Stamp(d.Uint64())} }
 

@@ -23,7 +23,6 @@
 //	transfer = 2 | index | records                ->  2 | records
 //	lock     = 3 | node u64 | stamp u64           ->  4 | verdict u8 | the latest granted stamp u64
 //	unlock   = 4 | node u64 | stamp u64           ->  4 | verdict u8 | 0 u64
-//	listed   = 5 | kind u8                        ->  5 | uvarint length | marker | uvarint count | (uvarint length | name)*
 //	                                              or  3 | error text, as the answer to any message, also to an unknown one
 //
 // Writers take turns by the locks of a majority. Every change rewrites the stored catalog, so it suits data that is small.

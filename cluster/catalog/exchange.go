@@ -15,14 +15,12 @@ const (
 	messageTransfer = 2
 	messageLock     = 3
 	messageUnlock   = 4
-	messageListed   = 5
 
 	answerEqual   = 0
 	answerIndex   = 1
 	answerRecords = 2
 	answerFailed  = 3
 	answerVerdict = 4
-	answerListed  = 5
 )
 
 const (
@@ -109,9 +107,6 @@ func (c *Catalog) answer(d decoder) ([]byte, error) {
 		}
 		v, floor := c.lock.acquire(t, c.reaches)
 		return appendVerdict([]byte{answerVerdict}, v, floor), nil
-	case messageListed:
-		marker, listed := c.deletions.of(Kind(d.Uint8()))
-		return appendTexts(appendText([]byte{answerListed}, marker), listed), d.End()
 	}
 	return nil, ErrMalformed
 }

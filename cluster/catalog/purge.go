@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"maps"
 	"slices"
 	"sync"
 
@@ -14,44 +13,38 @@ const purgeAbove = 256
 
 // deletions knows which records say no more than the absence of a record would.
 type deletions struct {
-	mu     sync.Mutex
-	marker map[Kind]string
-	listed map[Kind]map[string]bool // by this node, or by another node at an earlier purge
+	mu      sync.Mutex
+	markers map[Kind]marker
 }
 
-// MarkDeleted declares that a record of a kind with the value marker stands for a deletion. Such a record is purged like a tombstone,
-// unless a member has listed its name because that member has a value of its own to hide. All members must declare the same marker.
-func (c *Catalog) MarkDeleted(kind Kind, marker string, listed []string) {
-	c.deletions.list(kind, listed)
+type marker struct {
+	value  string
+	hiding func(*Snapshot) []string
+}
+
+// MarkDeleted declares that a record of a kind with this value stands for a deletion. Such a record is purged like a tombstone, unless
+// hiding returns its name, because it hides a value outside the kind.
+func (c *Catalog) MarkDeleted(kind Kind, value string, hiding func(*Snapshot) []string) {
 	c.deletions.mu.Lock()
 	defer c.deletions.mu.Unlock()
-	c.deletions.marker[kind] = marker
-}
-
-func (d *deletions) list(kind Kind, names []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.listed[kind] == nil {
-		d.listed[kind] = map[string]bool{}
-	}
-	for _, name := range names {
-		d.listed[kind][name] = true
-	}
-}
-
-// of returns an empty marker if none is declared.
-func (d *deletions) of(kind Kind) (marker string, listed []string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.marker[kind], slices.Collect(maps.Keys(d.listed[kind]))
+	c.deletions.markers[kind] = marker{value, hiding}
 }
 
 // purge returns the edit that replaces all records of a kind with those that are still needed, if that is due.
 func (d *deletions) purge(s *Snapshot, kind Kind) (edit Edit, due bool) {
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	marker, listed := d.marker[kind], d.listed[kind]
-	needed := func(r record) bool { return r.sum != 0 && (marker == "" || r.value != marker || listed[r.name]) }
+	m, marked := d.markers[kind]
+	d.mu.Unlock()
+	hiding := map[string]bool{}
+	if marked {
+		for _, name := range m.hiding(s) {
+			hiding[name] = true
+		}
+	}
+	needed := func(r record) bool {
+		deleted := marked && r.value == m.value && !hiding[r.name]
+		return r.sum != 0 && !deleted
+	}
 	all, live := s.ofKind(kind), 0
 	for _, r := range all {
 		if needed(r) {
@@ -70,27 +63,10 @@ func (d *deletions) purge(s *Snapshot, kind Kind) (edit Edit, due bool) {
 	return edit, true
 }
 
-// listedByAll returns the names that the members have listed. It fails unless every member has granted the turn and declared the marker:
-// a member that is down or still starting may have names or changes that a purge would miss.
-func (t *turn) listedByAll(kind Kind, marker string) (listed []string, ok bool) {
-	var members []ring.NodeID
-	for _, m := range t.replicator.cluster.Ring().Members() {
-		if v := t.votes[m.ID]; v.verdict != verdictYes || v.err != nil {
-			return nil, false
-		}
-		members = append(members, m.ID)
-	}
-	answers := askEach(members, func(id ring.NodeID) []byte {
-		answer, _ := t.replicator.ask(id, []byte{messageListed, byte(kind)}) // a missing answer is malformed
-		return answer
+// grantedByAll reports whether every member has granted the turn. A member that is down may have changes that a purge would miss.
+func (t *turn) grantedByAll() bool {
+	return !slices.ContainsFunc(t.replicator.cluster.Ring().Members(), func(m ring.Node) bool {
+		v := t.votes[m.ID]
+		return v.verdict != verdictYes || v.err != nil
 	})
-	for _, answer := range answers {
-		d := newDecoder(answer)
-		d.Require(d.Uint8() == answerListed && d.text() == marker)
-		listed = append(listed, d.texts()...)
-		if d.End() != nil {
-			return nil, false
-		}
-	}
-	return listed, true
 }

@@ -21,6 +21,8 @@ const (
 	Users Kind = 3
 	// Origin are the records that say where the cluster comes from. Each restore writes them anew.
 	Origin Kind = 4
+	// Logins hold the cluster's list of the users and passwords that come from configuration. Records of kind Users override it.
+	Logins Kind = 5
 )
 
 // Stamp orders the changes of one kind. It is the wall clock in ns since the Unix epoch, raised above all stamps that the writer has seen.

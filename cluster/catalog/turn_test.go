@@ -148,25 +148,18 @@ func TestPurge(t *testing.T) { synctest.Test(t, testPurge) }
 func testPurge(t *testing.T) {
 	n := newNetwork(t, 3)
 	writer, other := n.nodes[1], n.nodes[3]
-	writer.MarkDeleted(Libraries, "gone", nil)
-	n.nodes[2].MarkDeleted(Libraries, "gone", nil)
+	writer.MarkDeleted(Libraries, "gone", func(*Snapshot) []string { return []string{"7"} })
 	writer.mustEdit(Edit{Put: map[string]string{"0": "old", "tombstone": "old", "kept": "1"}})
 	oldDisk := other.disk
 	many := Edit{Delete: []string{"tombstone"}, Put: map[string]string{}}
 	for i := range 2 * purgeAbove {
 		many.Put[strconv.Itoa(i)] = "gone"
 	}
-	wantNoPurge := func(state string) {
-		t.Helper()
-		writer.mustEdit(many)
-		if len(writer.Snapshot().records) < len(many.Put) {
-			t.Fatalf("purged while a member is %s", state)
-		}
-	}
-	wantNoPurge("starting")
-	other.MarkDeleted(Libraries, "gone", []string{"7"})
 	n.split(3)
-	wantNoPurge("down")
+	writer.mustEdit(many)
+	if len(writer.Snapshot().records) < len(many.Put) {
+		t.Fatal("purged while a member is down")
+	}
 	n.split()
 
 	err := errors.Join(putEverywhere(writer, "other kinds"), writer.extend("1"))

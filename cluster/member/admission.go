@@ -64,18 +64,31 @@ func (m *Membership) Await(ctx context.Context, c *State, failed <-chan error, t
 	}
 }
 
-var errNoPassword = errors.New("it admits only a node that has its password. Give this node the cluster's present requirepass, " +
-	"or an entry of users for a user who may run ACL SETUSER. A cluster that demands client certificates needs gossip-key on all nodes")
+// refusalOf explains why members refuse a node that waits for admission. It returns nil for other mismatches.
+func refusalOf(m peer.Mismatch) error {
+	switch m {
+	case peer.NoPassword:
+		return errors.New("it admits only a node that has its password. Give this node the cluster's present requirepass, " +
+			"or an entry of users for a user who may run ACL SETUSER. A cluster that demands client certificates needs gossip-key on all nodes")
+	case peer.OpenCluster:
+		return errors.New("it has no password, so this node would lose its own. Give the cluster a password first, " +
+			"with CONFIG SET requirepass at a member, or remove this node's password")
+	case peer.NoCertificates:
+		return errors.New("it admits only clients with a certificate. Give this node the settings tls.client-ca and tls.required too")
+	default:
+		return nil
+	}
+}
 
-// fitsMembers returns an error if a member demands a password, or this node would look for keys in other slots than the members do.
+// fitsMembers returns an error if a member refuses this node's logins, or this node would look for keys in other slots than the members do.
 func (m *Membership) fitsMembers(v gossip.View) error {
 	self, _ := v.Get(m.self)
 	for g := range v.All() {
 		if !mayAdmit(&g, &self) {
 			continue
 		}
-		if m.links.Load().Mismatch(g.ID) == peer.NoPassword {
-			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), errNoPassword)
+		if err := refusalOf(m.links.Load().Mismatch(g.ID)); err != nil {
+			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), err)
 		}
 		if g.Up() && g.OneSlot != m.meta.OneSlot {
 			return fmt.Errorf("setting databases.one-slot: node %s of the ring has another value: give this node the same", HexID(g.ID))

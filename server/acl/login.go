@@ -25,7 +25,7 @@ func (l *Login) Reset(users *Users) {
 	l.unconfirmed = users.unconfirmed(DefaultUser)
 	l.password = [sha256.Size]byte{}
 	l.become(users.lookup(DefaultUser))
-	l.authenticated = l.user.Load().open()
+	l.authenticated = l.user.Load().Open()
 }
 
 // Authenticate changes to the named user if the password is right, and reports whether it is.

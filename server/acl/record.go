@@ -128,16 +128,16 @@ func PutDeletion(edits catalog.Edits, seen *catalog.Snapshot, name string) {
 	edits.Confirm(catalog.Users, name)
 }
 
-// ShownPassword returns the ring's requirepass for CONFIG GET: one of the known passwords if that is right, and otherwise # and a hash.
-func ShownPassword(seen *catalog.Snapshot, known ...string) (text string, found bool) {
-	r, found := recordIn(seen, PasswordRecord)
-	if r.user == nil || len(r.user.Passwords) == 0 {
-		return "", found
+// ShownPassword returns requirepass for CONFIG GET: one of the known passwords if the user has it, and otherwise # and a hash.
+// It is empty for a user without passwords.
+func (u *User) ShownPassword(known ...string) string {
+	if len(u.Passwords) == 0 {
+		return ""
 	}
-	if i := slices.IndexFunc(known, func(p string) bool { return p != "" && r.user.HasPassword(p) }); i >= 0 {
-		return known[i], true
+	if i := slices.IndexFunc(known, func(p string) bool { return p != "" && u.HasPassword(p) }); i >= 0 {
+		return known[i]
 	}
-	return "#" + hex.EncodeToString(r.user.Passwords[len(r.user.Passwords)-1][:]), true
+	return "#" + hex.EncodeToString(u.Passwords[len(u.Passwords)-1][:])
 }
 
 // partsChanged reports whether modifiers concern the passwords of a user, and whether they concern anything else.

@@ -87,4 +87,5 @@ func (u *User) acceptsSum(given [sha256.Size]byte) bool {
 	return !u.Off && (u.NoPass || same == 1)
 }
 
-func (u *User) open() bool { return u.NoPass && !u.Off }
+// Open reports whether anyone can log in as the user.
+func (u *User) Open() bool { return u.NoPass && !u.Off }

@@ -1,7 +1,6 @@
 package acl
 
 import (
-	"crypto/sha256"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -20,10 +19,12 @@ const maxUsers = 10_000
 
 // Options are the parameters of NewUsers.
 type Options struct {
-	// Own are the users of the node's configuration. They may include the default user. RequirePass, unless it is empty, replaces
-	// that user's passwords.
+	// Own and RequirePass are the node's configuration, as Configure takes it.
 	Own         []User
 	RequirePass string
+	// Shared returns the configured users of the cluster, which replace those of the node. It is called concurrently, and must not wait.
+	// nil: the node's own users count.
+	Shared func(*catalog.Snapshot) Configured
 	// Recover makes the default user of this node one that is on, may do everything, and has only RequirePass.
 	Recover bool
 
@@ -32,16 +33,14 @@ type Options struct {
 	Logger  *slog.Logger     // nil: nothing is logged
 }
 
-// Users holds the users: those of the node's configuration, overridden by the records of the catalog. A User in it is never changed,
-// only replaced. See docs/design/membership.md#the-catalog.
+// Users holds the users: the configured users, overridden by the records of the catalog. A User in it is never changed,
+// only replaced. See docs/design/access.md#users-in-a-cluster.
 type Users struct {
 	opt Options
-	own map[string]*User
-	// replaced are the passwords in the default user's own entry that RequirePass has replaced.
-	replaced [][sha256.Size]byte
 
 	// Used by follow only:
-	applied map[string]string // the records in force, by name
+	configured Configured        // in force
+	applied    map[string]string // the records in force, by name
 
 	changed atomic.Pointer[func(removed, altered []string)]
 
@@ -61,72 +60,53 @@ func NewUsers(o Options) *Users {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	t := &Users{opt: o, own: map[string]*User{DefaultUser: NewDefaultUser()}}
-	for _, u := range o.Own {
-		t.own[u.Name] = &u
-	}
-	if listed := t.own[DefaultUser]; o.RequirePass != "" {
-		t.own[DefaultUser] = listed.WithOnlyPassword(o.RequirePass)
-		t.replaced = listed.without(t.own[DefaultUser].Passwords).Passwords
-	}
-	if len(t.replaced) > 0 {
+	own := Configure(o.Own, o.RequirePass)
+	if len(own.Replaced) > 0 {
 		o.Logger.Warn("the password hashes in the rules of the user default are ignored, because requirepass replaces them")
 	}
-	t.byName = map[string]*User{}
-	for name, u := range t.own {
-		t.byName[name] = u.withLimiter(nil)
+	if o.Shared == nil {
+		o.Shared = func(*catalog.Snapshot) Configured { return own }
 	}
+	t := &Users{opt: o, byName: map[string]*User{}}
 	if o.Recover {
 		t.byName[DefaultUser] = NewDefaultUser().WithOnlyPassword(o.RequirePass)
 	}
-	var listed []string
-	for name := range t.own {
-		listed = append(listed, UserRecord+name)
-	}
-	o.Catalog.MarkDeleted(catalog.Users, deletedRecord, listed)
+	o.Catalog.MarkDeleted(catalog.Users, deletedRecord, func(seen *catalog.Snapshot) (records []string) {
+		for name := range o.Shared(seen).Users {
+			records = append(records, UserRecord+name)
+		}
+		return records
+	})
 	o.Catalog.Watch(t.follow)
 	return t
 }
 
-// userIn returns a user as the records of a snapshot leave it; nil if there is none of that name.
-func (t *Users) userIn(seen *catalog.Snapshot, name string) *User {
-	u := t.own[name]
-	if r, found := recordIn(seen, UserRecord+name); found {
-		u = r.user
-	}
-	if name != DefaultUser {
-		return u
-	}
-	if u == nil {
-		u = NewUser(DefaultUser, Defaults{})
-	}
-	r, found := recordIn(seen, PasswordRecord)
-	if !found {
-		return u.withPasswordsOf(t.own[DefaultUser])
-	}
-	u = u.withPasswordsOf(r.user)
-	// Release 0.8 has copied the replaced passwords into the record, beside the intended ones.
-	if rest := u.without(t.replaced); len(rest.Passwords) > 0 {
-		return rest
-	}
-	return u
-}
-
-// follow applies the records that differ from those in force.
+// follow applies the configured users and the records that differ from those in force.
 func (t *Users) follow(seen *catalog.Snapshot) {
-	records := maps.Collect(seen.All(catalog.Users))
+	configured, records := t.opt.Shared(seen), maps.Collect(seen.All(catalog.Users))
 	next := map[string]*User{}
+	for _, side := range []map[string]*User{configured.Users, t.configured.Users} {
+		for name := range side {
+			if configured.Users[name] != t.configured.Users[name] {
+				next[name] = configured.User(seen, name)
+			}
+		}
+	}
 	for _, side := range []map[string]string{records, t.applied} {
 		for key := range side {
 			name, ofUser := strings.CutPrefix(key, UserRecord)
 			if key == PasswordRecord {
 				name, ofUser = DefaultUser, true
 			}
-			if ofUser && records[key] != t.applied[key] && (name != DefaultUser || !t.opt.Recover) {
-				next[name] = t.userIn(seen, name)
+			if ofUser && records[key] != t.applied[key] {
+				next[name] = configured.User(seen, name)
 			}
 		}
 	}
+	if t.opt.Recover {
+		delete(next, DefaultUser)
+	}
+	t.configured = configured
 	t.logRecords(records)
 	t.applied = records
 	removed, altered := t.replace(next)
@@ -135,7 +115,7 @@ func (t *Users) follow(seen *catalog.Snapshot) {
 	}
 }
 
-// OnChange sets the function that is called after a command at any node has removed or altered users. It must not wait.
+// OnChange sets the function that is called after a command or an edit at any node has removed or altered users. It must not wait.
 func (t *Users) OnChange(changed func(removed, altered []string)) { t.changed.Store(&changed) }
 
 // logRecords logs the new records that cannot be read, or that override the node's configuration.
@@ -210,7 +190,7 @@ func (t *Users) Count() int {
 }
 
 // Open reports whether clients may work as the default user without AUTH.
-func (t *Users) Open() bool { return t.Get(DefaultUser).open() }
+func (t *Users) Open() bool { return t.Get(DefaultUser).Open() }
 
 // Restricted reports whether the default user has a password or is off, or there are other users.
 func (t *Users) Restricted() bool { return !t.Open() || t.Count() > 1 }
@@ -295,7 +275,7 @@ func (t *Users) ranElsewhere(seen *catalog.Snapshot, keys []string, command uint
 }
 
 func (t *Users) modified(seen *catalog.Snapshot, name string, modifiers [][]byte, d Defaults) (*User, error) {
-	old := t.userIn(seen, name)
+	old := t.opt.Shared(seen).User(seen, name)
 	if old == nil {
 		if t.Count() >= maxUsers {
 			return nil, resp.ErrTooManyUsers
@@ -312,7 +292,7 @@ func (t *Users) modified(seen *catalog.Snapshot, name string, modifiers [][]byte
 }
 
 // Remove deletes users on all nodes, and returns how many of them existed. It also records names that this node does not know, since
-// the configuration of another node may list them. The errors are those of Set. Without a majority it returns an error, but still
+// it may have missed their creation. The errors are those of Set. Without a majority it returns an error, but still
 // deletes the users on the reachable nodes.
 func (t *Users) Remove(names []string) (existed int, err error) {
 	if slices.Contains(names, DefaultUser) {
@@ -322,7 +302,7 @@ func (t *Users) Remove(names []string) (existed int, err error) {
 		existed = 0
 		edits := catalog.Edits{}
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-			if t.userIn(seen, name) != nil {
+			if t.opt.Shared(seen).User(seen, name) != nil {
 				existed++
 			}
 			PutDeletion(edits, seen, UserRecord+name)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -250,4 +251,24 @@ func TestStandaloneNode(t *testing.T) {
 	n = harness.StartRondo(t, o)
 	want(t, login(t, n, "new"), "+PONG", "PING")
 	login(t, n, "listed", "listed-secret")
+}
+
+func TestMetricsNameUsersOnlyAfterALogin(t *testing.T) {
+	t.Parallel()
+	n := harness.StartRondo(t, patient("--requirepass", password, "--users", "[{name: scraper, password: s, rules: ''}]"))
+	want(t, login(t, n, password), "+OK", "SET", "k", "v")
+	namesUsers := func(credentials string) bool {
+		res, err := http.Get("http://" + credentials + n.Admin + "/metrics")
+		harness.Must(t, err)
+		page, err := io.ReadAll(res.Body)
+		harness.Must(t, errors.Join(err, res.Body.Close()))
+		if !bytes.Contains(page, []byte("rondo_commands_total")) {
+			t.Fatalf("%s gets %s: %s", credentials, res.Status, page)
+		}
+		return bytes.Contains(page, []byte(`user="default"`))
+	}
+	await(t, "a login shows the users", func() bool { return namesUsers("scraper:s@") })
+	if namesUsers("") || namesUsers("scraper:wrong@") {
+		t.Error("the metrics name a user without a login")
+	}
 }

@@ -77,3 +77,92 @@ func TestAJoiningNodeNeedsThePassword(t *testing.T) {
 		expectReply(c, loggedIn(c, joined, "second"), "OK", "SET k v")
 	})
 }
+
+const gossipKey = "abababababababababababababababababababababababababababababababab"
+
+// expectLogins checks logins at all running nodes. A login is a user and a password.
+func expectLogins(c *whole.Cluster, accepted []string, refused ...string) {
+	c.AwaitHealthy()
+	for _, m := range c.Running() {
+		client := c.NewClient("guest", m)
+		expectReply(c, client, "NOAUTH", "GET k")
+		for _, words := range refused {
+			expectReply(c, client, "WRONGPASS", "AUTH "+words)
+		}
+		for _, words := range accepted {
+			expectReply(c, client, "OK", "AUTH "+words)
+		}
+	}
+}
+
+func restartWith(c *whole.Cluster, m *whole.Machine, edits whole.Settings) {
+	if m.Runs() {
+		m.Stop()
+	}
+	maps.Copy(m.Settings, edits)
+	m.Start()
+	c.AwaitHealthy()
+}
+
+func TestAllNodesAcceptTheSameLogins(t *testing.T) {
+	const shop, both = "[{name: shop, password: s}]", "[{name: shop, password: s}, {name: intern, password: i}]"
+	whole.Run(t, whole.Options{Settings: whole.Settings{"gossip-key": gossipKey, "requirepass": "first", "users": both}}, func(c *whole.Cluster) {
+		edited := whole.Settings{"requirepass": "second", "users": shop}
+		restartWith(c, c.Node(0), edited)
+		restartWith(c, c.Node(1), nil)
+		expectLogins(c, []string{"second", "shop s"}, "first", "intern i")
+
+		expectReply(c, loggedIn(c, c.Node(0), "second"), "OK", "CONFIG SET requirepass third")
+		restartWith(c, c.Node(1), edited) // the same edit is older than the command
+		expectLogins(c, []string{"third", "shop s"}, "first", "second", "intern i")
+
+		// One node joins with the original settings, and one with no logins. The third replaces a node that has lost its disk.
+		c.Join(1)
+		bare := c.NewMachine()
+		maps.Copy(bare.Settings, whole.Settings{"join": c.Node(0).Addr(whole.GossipPort), "requirepass": "", "users": ""})
+		bare.Start()
+		expectLogins(c, []string{"third", "shop s"}, "first", "second", "intern i")
+		c.Node(2).Kill()
+		c.Node(2).Replace()
+		c.AwaitHealthy()
+		restartWith(c, bare, nil)
+		expectLogins(c, []string{"third", "shop s"}, "first", "second", "intern i")
+
+		for _, page := range []string{"/metrics", "/admin/stats", "/admin/ring"} {
+			if text, err := bare.Get(page); err != nil || strings.Contains(string(text), `user="`) || strings.Contains(string(text), `"users"`) {
+				c.Failf("%s names users without a login, or: %v", page, err)
+			}
+		}
+	})
+}
+
+func TestFoundersWithDifferentLogins(t *testing.T) {
+	whole.Run(t, whole.Options{Nodes: 1}, func(c *whole.Cluster) {
+		c.Node(0).Stop()
+		founders := []*whole.Machine{c.NewMachine(), c.NewMachine(), c.NewMachine()}
+		founders[1].Settings["requirepass"] = "one"
+		maps.Copy(founders[2].Settings, whole.Settings{"requirepass": "other", "users": "[{name: app, password: a}]"})
+		var addrs []string
+		for _, m := range founders {
+			addrs = append(addrs, m.Addr(whole.GossipPort))
+		}
+		for _, m := range founders {
+			m.Settings["founders"] = strings.Join(addrs, ",")
+			m.Start()
+		}
+		expectLogins(c, []string{"one", "other", "app a"}, "wrong")
+	})
+}
+
+func TestAnOpenClusterRefusesANodeWithAPassword(t *testing.T) {
+	for _, key := range []string{"", gossipKey} {
+		whole.Run(t, whole.Options{Nodes: 1, Settings: whole.Settings{"gossip-key": key}}, func(c *whole.Cluster) {
+			m := c.NewMachine()
+			maps.Copy(m.Settings, whole.Settings{"join": c.Node(0).Addr(whole.GossipPort), "requirepass": "secret"})
+			m.Start()
+			if err := m.AwaitExit(time.Minute); !strings.Contains(fmt.Sprint(err), "it has no password") {
+				c.Failf("the node has ended with %v", err)
+			}
+		})
+	}
+}

@@ -385,15 +385,21 @@ func TestAWaitingNodeProvesAPassword(t *testing.T) {
 		given   [][]byte
 		ofNode  object.NodeID // for which the proofs are made
 		refusal Refusal
+		shown   Protection
 	}{
-		"right":            {demand: Demand{Passwords: secret[1:]}, given: secret, ofNode: 2},
-		"wrong":            {demand: Demand{Passwords: secret[1:]}, given: secret[:1], ofNode: 2, refusal: RefusedPassword},
-		"none":             {demand: Demand{Passwords: secret}, refusal: RefusedPassword},
-		"of another node":  {demand: Demand{Passwords: secret}, given: secret, ofNode: 3, refusal: RefusedPassword},
-		"nothing suffices": {given: secret, ofNode: 2, refusal: RefusedPassword},
-		"not known yet":    {demand: Demand{Unknown: true}, given: secret, ofNode: 2, refusal: RefusedUnknown},
-		"open":             {demand: Demand{Open: true}},
-		"member":           {demand: Demand{Passwords: secret}, member: true},
+		"right":                   {demand: Demand{Passwords: secret[1:]}, given: secret, ofNode: 2},
+		"wrong":                   {demand: Demand{Passwords: secret[1:]}, given: secret[:1], ofNode: 2, refusal: RefusedPassword},
+		"none":                    {demand: Demand{Passwords: secret}, refusal: RefusedPassword},
+		"of another node":         {demand: Demand{Passwords: secret}, given: secret, ofNode: 3, refusal: RefusedPassword},
+		"nothing suffices":        {given: secret, ofNode: 2, refusal: RefusedPassword},
+		"not known yet":           {demand: Demand{Unknown: true}, given: secret, ofNode: 2, refusal: RefusedUnknown},
+		"open":                    {demand: Demand{Open: true}},
+		"would lose its password": {demand: Demand{Open: true}, shown: Protection{Password: true}, refusal: RefusedOpen},
+		"takes the password":      {demand: Demand{Open: true, Protection: Protection{Password: true}}},
+		"password, not known yet": {demand: Demand{Open: true, Unknown: true}, shown: Protection{Password: true}, refusal: RefusedUnknown},
+		"no certificates":         {demand: Demand{Open: true, Protection: Protection{Certificates: true}}, refusal: RefusedLax},
+		"certificates":            {demand: Demand{Open: true, Protection: Protection{Certificates: true}}, shown: Protection{Certificates: true}},
+		"member":                  {demand: Demand{Passwords: secret}, member: true},
 	} {
 		demand.Store(&c.demand)
 		n.links.SetPeers([]Peer{{ID: 2, Addr: "127.0.0.1:1", Waiting: !c.member}})
@@ -401,7 +407,10 @@ func TestAWaitingNodeProvesAPassword(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = greet(t, conn, func(h *hello) { h.passwords = passwordProofs(c.given, c.ofNode, h.inc) })
+		_, err = greet(t, conn, func(h *hello) {
+			h.passwords = passwordProofs(c.given, c.ofNode, h.inc)
+			h.protection = c.shown
+		})
 		_ = conn.Close()
 		if refused, ok := errors.AsType[*RefusedError](err); ok && refused.Reason != c.refusal || !ok && (err != nil || c.refusal != 0) {
 			t.Errorf("%s: %v, want %s", name, err, c.refusal)

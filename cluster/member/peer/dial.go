@@ -133,6 +133,7 @@ func (k *link) greet(raw net.Conn, addr string, until time.Time) (*half, error) 
 		status: l.guard.Status(k.id), levels: l.levelsWith(wire.OwnFeatureLevel), claim: l.claim(),
 	}
 	h.passwords = l.passwords
+	h.protection = l.protection
 	if _, err := conn.Write(appendHello(nil, &h)); err != nil {
 		return nil, fmt.Errorf("say hello: %w", err)
 	}

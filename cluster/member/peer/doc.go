@@ -91,7 +91,7 @@
 //	  required    u16, after the members: the level below which the sender refuses peers; 0 if it is absent
 //	  claim       proof u64 | generation u64, after required. Both are 0 if they are absent
 //	  passwords   length u8 | a proof for each password, after the claim of a node that waits for admission
-//	  holds       u8, after the passwords: 1 if the sender holds the upgrade; 0 if it is absent
+//	  holds       u8, after the passwords: 1 if the sender holds the upgrade, plus 2 and 4 for its Protection; 0 if it is absent
 //	  proof       the first bytes of HMAC-SHA-256(key, "rondo link <node> <incarnation>"), with the sender's numbers in 16 hex digits
 //
 // These are control frames of wire: its length, version, kind and checksum around an otherwise empty header. The dialing side says

@@ -57,7 +57,9 @@ const (
 	RefusedInUse    Refusal = 14 // another life of that node has a working link
 	RefusedStale    Refusal = 15 // another life of that node had a later generation
 	RefusedPassword Refusal = 16 // a node that waits for admission has not proved a password
-	refusalEnd      Refusal = 17 // one past the last
+	RefusedOpen     Refusal = 17 // a node that waits for admission has a password, and the cluster has none
+	RefusedLax      Refusal = 18 // a node that waits for admission admits clients without a certificate, unlike the cluster
+	refusalEnd      Refusal = 19 // one past the last
 )
 
 var refusalTexts = [refusalEnd]string{
@@ -76,6 +78,8 @@ var refusalTexts = [refusalEnd]string{
 	RefusedInUse:    "another process with that node id is still connected",
 	RefusedStale:    "it runs from an old copy of its data directory, and will stop",
 	RefusedPassword: "the joining node lacks the cluster's password",
+	RefusedOpen:     "the joining node has a password, and the cluster has none",
+	RefusedLax:      "the joining node demands no client certificates, unlike the cluster",
 }
 
 // String returns the reason, for people.
@@ -105,8 +109,19 @@ type levels struct {
 	holds    bool              // the sender's Options.HoldsUpgrade
 }
 
-// flagHolds is levels.holds in the last byte of a greeting.
-const flagHolds = 1
+// The flags in the last byte of a greeting.
+const (
+	flagHolds        = 1 // levels.holds
+	flagPassword     = 2 // Protection.Password
+	flagCertificates = 4 // Protection.Certificates
+)
+
+func flagIf(set bool, flag byte) byte {
+	if set {
+		return flag
+	}
+	return 0
+}
 
 // hello is the first frame of the dialing node.
 type hello struct {
@@ -190,8 +205,9 @@ func appendEnd(body []byte, s rollback.Status, l levels, c claim) []byte {
 	if c.passwords != "" {
 		end = len(body)
 	}
-	if l.holds {
-		return append(body, flagHolds)
+	flags := flagIf(l.holds, flagHolds) | flagIf(c.protection.Password, flagPassword) | flagIf(c.protection.Certificates, flagCertificates)
+	if flags != 0 {
+		return append(body, flags)
 	}
 	return body[:end]
 }
@@ -219,8 +235,10 @@ func parseEnd(end []byte, c *claim) (s rollback.Status, l levels, err error) {
 	}
 	if at += claimLen; len(rest) > at && len(rest) > at+int(rest[at]) {
 		c.passwords = string(rest[at+1:][:rest[at]])
-		flags := rest[at+1+len(c.passwords):]
-		l.holds = len(flags) > 0 && flags[0]&flagHolds != 0
+		if flags := rest[at+1+len(c.passwords):]; len(flags) > 0 {
+			l.holds = flags[0]&flagHolds != 0
+			c.protection = Protection{Password: flags[0]&flagPassword != 0, Certificates: flags[0]&flagCertificates != 0}
+		}
 	}
 	return s, l, nil
 }

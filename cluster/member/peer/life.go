@@ -12,9 +12,10 @@ import (
 
 // claim tells a node from a copy of its data directory.
 type claim struct {
-	proof      uint64 // that the sender has the cluster's key; 0: it has no key
-	generation uint64 // see Options.Generation
-	passwords  string // a proof of 8 bytes for each of Options.Passwords; only in a hello
+	proof      uint64     // that the sender has the cluster's key; 0: it has no key
+	generation uint64     // see Options.Generation
+	passwords  string     // a proof of 8 bytes for each of Options.Passwords; only in a hello
+	protection Protection // Options.Protection; only in a hello
 }
 
 const (
@@ -62,8 +63,12 @@ func (l *Links) checkWaiting(h *hello) Refusal {
 	}
 	d := l.demand()
 	switch {
-	case d.Unknown:
+	case d.Unknown && (!d.Open || h.protection.Password):
 		return RefusedUnknown
+	case d.Protection.Certificates && !h.protection.Certificates:
+		return RefusedLax
+	case h.protection.Password && !d.Protection.Password:
+		return RefusedOpen
 	case d.Open:
 		return 0
 	}

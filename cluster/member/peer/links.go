@@ -32,8 +32,9 @@ type Links struct {
 	limits   Limits
 	log      *slog.Logger
 
-	keys      [][]byte
-	passwords string // for claim.passwords
+	keys       [][]byte
+	passwords  string // for claim.passwords
+	protection Protection
 
 	holdsUpgrade func() bool // as in Options
 	demand       func() Demand
@@ -83,6 +84,7 @@ func New(o Options) (*Links, error) {
 		news: make(chan struct{}, 1), accepted: make(map[net.Conn]struct{}), lanes: o.Lanes, laneOf: o.LaneOf,
 		keys: o.Keys, generations: o.Generation, onStale: o.OnStale, holdsUpgrade: o.HoldsUpgrade,
 		passwords: passwordProofs(o.Passwords[:min(len(o.Passwords), maxPasswords)], o.Self, o.Incarnation), demand: o.Demand,
+		protection: o.Protection,
 	}
 	if l.log == nil {
 		l.log = slog.New(slog.DiscardHandler)

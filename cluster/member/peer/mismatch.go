@@ -23,6 +23,10 @@ const (
 	BadCertificate
 	// NoPassword means that this node waits for admission, and lacks the password that the peer demands.
 	NoPassword
+	// OpenCluster means that this node waits for admission, and has a password although the peer's cluster has none.
+	OpenCluster
+	// NoCertificates means that this node waits for admission, and does not demand client certificates as the peer does.
+	NoCertificates
 	// OldRelease means that the peer is refused with ErrOldRelease.
 	OldRelease
 )
@@ -71,6 +75,10 @@ func mismatchOf(err error) Mismatch {
 		return BadCertificate
 	case isRefusal && refused.Reason == RefusedPassword:
 		return NoPassword
+	case isRefusal && refused.Reason == RefusedOpen:
+		return OpenCluster
+	case isRefusal && refused.Reason == RefusedLax:
+		return NoCertificates
 	case errors.Is(err, ErrOldRelease):
 		return OldRelease
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):

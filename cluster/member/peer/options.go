@@ -32,9 +32,18 @@ type Peer struct {
 
 // Demand is what a node asks of a peer that waits for admission.
 type Demand struct {
-	Unknown   bool     // the node cannot tell yet, so the peer should try again
-	Open      bool     // nothing is asked
+	Unknown   bool     // the node cannot tell its passwords yet, so a peer for which they matter should try again
+	Open      bool     // no proof is asked
 	Passwords [][]byte // otherwise the peer must prove one of these
+	// Protection is that of the cluster. The peer takes over the cluster's passwords, but keeps its own TLS settings. So it is refused
+	// if it would lose its password, or if it lacks the demand for certificates.
+	Protection Protection
+}
+
+// Protection is what a node demands of its clients.
+type Protection struct {
+	Password     bool // the default user needs a password, or is off
+	Certificates bool
 }
 
 // route is how a peer is reached.
@@ -96,6 +105,8 @@ type Options struct {
 	Keys [][]byte
 	// Passwords are what this node proves to the members while it waits for admission. Only the first 16 count.
 	Passwords [][]byte
+	// Protection is what this node shows to the members while it waits for admission.
+	Protection Protection
 	// Demand is called in each handshake of a waiting peer. It must not block. nil: nothing is asked.
 	Demand func() Demand
 	// Generation returns a durable number that grows with the age of the data directory. Peers refuse a new life with a lower number than
