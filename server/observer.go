@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rondokv/rondo/server/stats"
@@ -14,21 +15,23 @@ type Observer struct{ srv *Server }
 // ObserverOf returns the observer of a server.
 func ObserverOf(s *Server) Observer { return Observer{s} }
 
-// Load is the figures of a server at one moment. Counts are totals since the start, or since CONFIG RESETSTAT.
+// Load is the figures of a server at one moment.
 type Load struct {
-	Commands, Errors int64
-	Latency          stats.Snapshot // of all commands, except those whose purpose is to wait
-	MemoryBytes      int64          // resident
-	CPUSeconds       float64
-	Keys             int64 // stored on this node, in all databases
-	Clients          int
+	Since       time.Time // when the counts and CPUSeconds were zero: at the start, or at the last CONFIG RESETSTAT
+	Commands    int64     // the sum over all users. Unlike total_commands_processed in INFO, it includes refused commands
+	Errors      int64
+	Latency     stats.Snapshot // of all commands, except those whose purpose is to wait
+	MemoryBytes int64          // resident
+	CPUSeconds  float64
+	Keys        int64 // stored on this node, in all databases
+	Clients     int
 }
 
 // Load returns the figures. Its cost does not depend on the number of clients or keys.
 func (o Observer) Load() Load {
 	s := o.srv
-	l := Load{Commands: s.totals.Commands.Load(), Errors: s.totals.Errors.Load(), Clients: s.sessions.Count()}
-	l.MemoryBytes, l.CPUSeconds = s.info.Process()
+	l := Load{Commands: s.totals.Users.Commands(), Errors: s.totals.Errors.Load(), Clients: s.sessions.Count(), MemoryBytes: s.info.ResidentBytes()}
+	l.Since, l.CPUSeconds = s.info.Counting()
 	for _, e := range s.table.all {
 		if e.stats.Calls.Load() > 0 && !e.onlyWaits() {
 			l.Latency.Merge(&e.stats.Latency)
@@ -78,14 +81,18 @@ type Client struct {
 // backlogUnit is the step in which the buffered bytes of clients are compared. Smaller differences mean nothing.
 const backlogUnit = 64 << 10
 
-// Clients returns the number of clients, and the n clients that matter most: first those with a backlog, then the least idle, and among these
-// the clients with the most traffic.
-func (o Observer) Clients(n int) (top []Client, total int) {
+// Clients returns the number of clients that match a filter, and the n of them that matter most: first those with a backlog, then the least
+// idle, and among these the clients with the most traffic. The empty filter matches all clients.
+func (o Observer) Clients(n int, filter string) (top []Client, total int) {
 	type ranked struct {
 		s                      *session
 		buffered, idle, volume int64
 	}
 	now, sessions := o.srv.nanos(), o.srv.sessions.shown()
+	if filter != "" {
+		filter = strings.ToLower(filter)
+		sessions = slices.DeleteFunc(sessions, func(s *session) bool { return !s.matches(filter) })
+	}
 	all := make([]ranked, len(sessions))
 	for i, s := range sessions {
 		idle := max(now-s.conn.LastRead(), 0) / int64(time.Second)
@@ -103,6 +110,13 @@ func (o Observer) Clients(n int) (top []Client, total int) {
 		})
 	}
 	return top, len(all)
+}
+
+// matches reports whether the client's address, name, user or library contains a text, in any case. REQUIRES: text is in lower case.
+func (s *session) matches(text string) bool {
+	c := s.describe()
+	fields := []string{c.addr, c.name, c.user, c.libName + " " + c.libVer}
+	return slices.ContainsFunc(fields, func(field string) bool { return strings.Contains(strings.ToLower(field), text) })
 }
 
 func (s *session) bufferedBytes() int64 {

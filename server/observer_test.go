@@ -133,8 +133,12 @@ func TestObserverListsClientsWithABacklogFirst(t *testing.T) {
 	c.Want("OK", "CLIENT", "SETNAME", "queuer")
 	c.Want("OK", "MULTI")
 	c.Want("QUEUED", "SET", "k", strings.Repeat("x", 2*server.BacklogUnit))
-	if top, total := server.ObserverOf(r.Srv).Clients(2); total != 6 || len(top) != 2 || top[0].Name != "queuer" || top[0].BufferedBytes < 2*server.BacklogUnit {
-		t.Errorf("%d clients: %+v", total, top)
+	top, total := server.ObserverOf(r.Srv).Clients(2, "")
+	if total != 6 || len(top) != 2 {
+		t.Fatalf("%d clients: %+v", total, top)
+	}
+	if top[0].Name != "queuer" || top[0].BufferedBytes < 2*server.BacklogUnit {
+		t.Errorf("the first client is %+v", top[0])
 	}
 }
 
@@ -144,12 +148,14 @@ func TestObserverShowsSlowCommandsAndLoad(t *testing.T) {
 	s.ServeNow(batchOf("SELECT 4;SET k v;SELECT 0;ACL SETUSER app >secret;WAIT 0 0;NOSUCH"))
 	var lines []string
 	for _, e := range server.ObserverOf(r.Srv).Slow(10) {
-		lines = append(lines, fmt.Sprint(e.DB, e.Args()))
+		lines = append(lines, fmt.Sprint(e.DB, " ", servertest.Show(e.Reply().Elems[3])))
 	}
-	if !slices.Contains(lines, "4 [SET k v]") || !slices.Contains(lines, "0 [ACL SETUSER (redacted) (redacted)]") {
+	if !slices.Contains(lines, `4 ["SET" "k" "v"]`) || !slices.Contains(lines, `0 ["ACL" "SETUSER" "(redacted)" "(redacted)"]`) {
 		t.Errorf("slow commands: %q", lines)
 	}
-	if l := server.ObserverOf(r.Srv).Load(); l.Commands != 5 || l.Latency.Total != 4 || l.Errors != 1 || l.Keys != 1 || l.MemoryBytes == 0 {
+	l := server.ObserverOf(r.Srv).Load()
+	counted := l.Commands == 6 && l.Latency.Total == 4 && l.Errors == 1
+	if !counted || l.Keys != 1 || l.MemoryBytes == 0 {
 		t.Errorf("load: %+v", l)
 	}
 }

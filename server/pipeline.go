@@ -86,6 +86,7 @@ func (s *session) answer() {
 		took, now = took+walked, s.srv.nanos()
 	}
 	s.account(took)
+	p.tally.countScripted()
 	if e := steps[0].e; e == nil || !e.onlyWaits() {
 		user.Nanos.Add(took)
 	}

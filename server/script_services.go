@@ -307,6 +307,7 @@ func (s *session) countCalls(r *command.Report) {
 			addAny(&e.stats.Rejected, c.Rejected)
 		}
 		calls += c.Calls
+		s.pipe.tally.scripted += c.Calls + c.Rejected
 	}
 	addAny(&srv.totals.Commands, calls)
 	addAny(&srv.totals.Hits, r.Hits)

@@ -12,6 +12,8 @@ type userTally struct {
 	user    *stats.User    // nil before the first chunk
 	rights  *rights.Rights // of the login for which user was looked up; the pointer changes whenever the user does
 	bytesIn int64          // the received bytes that are counted
+	// scripted is how many commands the scripts of this chunk have called. EXEC reports them before the chunk's user is looked up.
+	scripted int64
 }
 
 // tallyUser counts the chunk's commands, and all bytes that were read since the last chunk. The connection counts the bytes that it
@@ -25,10 +27,18 @@ func (s *session) tallyUser() *stats.User {
 		s.conn.CountSentIn(&t.user.BytesOut)
 	}
 	received := s.conn.BytesIn()
-	t.user.Commands.Add(int64(s.pipe.used))
+	t.user.Sent.Add(int64(s.pipe.used))
 	addAny(&t.user.BytesIn, received-t.bytesIn)
 	t.bytesIn = received
 	return t.user
+}
+
+// countScripted adds the commands of the chunk's scripts to the user. REQUIRES: tallyUser has run for the chunk.
+func (t *userTally) countScripted() {
+	if t.scripted != 0 {
+		t.user.Scripted.Add(t.scripted)
+		t.scripted = 0
+	}
 }
 
 // onlyWaits reports whether the command's purpose is to wait, so that its time says nothing about the load. It has a chunk of its own.

@@ -25,7 +25,7 @@ const (
 	PartClients = "clients"
 )
 
-// SlowCommand is an entry of a node's SLOWLOG. Its arguments are redacted and cut as in SLOWLOG GET.
+// SlowCommand is an entry of a node's SLOWLOG. Its arguments are redacted and cut as in SLOWLOG GET, but have no markers.
 type SlowCommand struct {
 	Node       string `json:"node"`
 	ID         int64  `json:"id"`
@@ -36,6 +36,10 @@ type SlowCommand struct {
 	Args       []Text `json:"args"`
 	Client     string `json:"client"` // address
 	ClientName Text   `json:"client_name"`
+
+	OmittedBytes []int `json:"omitted_bytes"` // for each of Args, how many bytes were cut from its end
+	OmittedArgs  int   `json:"omitted_args"`  // how many arguments followed Args
+	Partitions   int   `json:"partitions"`    // how many a transaction over several slots has touched; 0 for other commands
 }
 
 // HotKey is a key with an estimate of its commands over the last few seconds, summed over all nodes.

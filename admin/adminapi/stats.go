@@ -26,12 +26,14 @@ type NodeStats struct {
 	Starting      bool    `json:"starting"`
 	TimeMs        int64   `json:"time_ms"`        // the node's clock, in ms since 1970
 	UptimeSeconds float64 `json:"uptime_seconds"` // by a monotonic clock
+	// CountedFromSeconds is the uptime at which Commands, Errors, Latency, Users and CPUSeconds were zero.
+	CountedFromSeconds float64 `json:"counted_from_seconds"`
 	// ClockAheadMs is by how much the node's clock is ahead of the cluster's time. It is negative for a slow clock, and 0 for less than a second.
 	ClockAheadMs int64 `json:"clock_ahead_ms,omitempty"`
 	// TimeUnconfirmed says that the node has had to guess the time, and refuses QUORUM and above.
 	TimeUnconfirmed bool `json:"time_unconfirmed,omitempty"`
 
-	Commands int64   `json:"commands"` // of this node's clients
+	Commands int64   `json:"commands"` // the sum over all users, including deleted users
 	Errors   int64   `json:"errors"`   // error replies
 	Latency  Latency `json:"latency"`
 	// Users are sorted by name. See UserRatesBetween.
@@ -95,7 +97,7 @@ type Latency struct {
 	Counts []int64 `json:"counts"`
 }
 
-// Quantile returns the latency in ns that the share q of the commands stayed below; 0 if there were none. It interpolates within a bucket.
+// Quantile estimates the latency in ns that the share q of the commands stayed below; 0 if there were none. It interpolates within a bucket.
 func (l Latency) Quantile(q float64) float64 {
 	var total, below, from float64
 	counts := l.Counts[:min(len(l.Counts), len(l.LimitsNs))]
@@ -116,25 +118,56 @@ func (l Latency) Quantile(q float64) float64 {
 type Rates struct {
 	Commands float64 `json:"commands_per_second"`
 	Errors   float64 `json:"errors_per_second"`
-	P50Ms    float64 `json:"p50_ms"` // 0 if there was no command
+	P50Ms    float64 `json:"p50_ms"` // an estimate, like P99Ms; 0 if there was no command
 	P99Ms    float64 `json:"p99_ms"`
 	CPU      float64 `json:"cpu_cores"` // 1: one core was busy all the time
 }
 
-// RatesBetween compares two samples of one node. It returns false if they are the same sample, or if the node restarted or its counters were
-// reset between them.
+// Counters that began between these ages give rates without an earlier sample. In a shorter time, a few commands would make a high rate.
+// Over a longer time, the rate would not be current. The console's history.js has the same rule.
+const (
+	minCountedSeconds = 0.2
+	maxCountedSeconds = 10
+)
+
+// Baseline returns the sample to subtract from after. That is before, unless the node has restarted or its counters were reset. Then it is
+// the counters' start at zero, if that was recent. It returns false if there is no such sample. before may be the zero value.
+func Baseline(before, after NodeStats) (NodeStats, bool) {
+	if after.continues(before) {
+		return before, after.UptimeSeconds > before.UptimeSeconds
+	}
+	start := NodeStats{UptimeSeconds: after.CountedFromSeconds, Latency: Latency{Counts: make([]int64, len(after.Latency.Counts))}}
+	counted := after.UptimeSeconds - start.UptimeSeconds
+	return start, !after.Starting && counted >= minCountedSeconds && counted <= maxCountedSeconds
+}
+
+// continues reports whether the counters of n have only grown since an earlier sample.
+func (n NodeStats) continues(before NodeStats) bool {
+	sameRun := n.ID == before.ID && n.Incarnation == before.Incarnation && !before.Starting
+	if !sameRun || n.CountedFromSeconds != before.CountedFromSeconds {
+		return false
+	}
+	// A sample that was taken during a reset has lower counts, but still the old start.
+	grown := slices.EqualFunc(n.Latency.Counts, before.Latency.Counts, func(now, was int64) bool { return now >= was })
+	return grown && n.Commands >= before.Commands && n.Errors >= before.Errors
+}
+
+// Since returns the histogram of the commands that came after an earlier histogram. REQUIRES: both have the same buckets.
+func (l Latency) Since(before Latency) Latency {
+	l.Counts = slices.Clone(l.Counts)
+	for i, n := range before.Counts {
+		l.Counts[i] -= n
+	}
+	return l
+}
+
+// RatesBetween compares two samples of one node. It returns false if they have no Baseline.
 func RatesBetween(before, after NodeStats) (Rates, bool) {
-	seconds := after.UptimeSeconds - before.UptimeSeconds
-	if before.ID != after.ID || before.Incarnation != after.Incarnation || before.Starting || seconds <= 0 ||
-		after.Commands < before.Commands || after.Errors < before.Errors || len(before.Latency.Counts) != len(after.Latency.Counts) {
+	before, ok := Baseline(before, after)
+	if !ok {
 		return Rates{}, false
 	}
-	latency := Latency{LimitsNs: after.Latency.LimitsNs, Counts: make([]int64, len(after.Latency.Counts))}
-	for i, n := range after.Latency.Counts {
-		if latency.Counts[i] = n - before.Latency.Counts[i]; latency.Counts[i] < 0 {
-			return Rates{}, false
-		}
-	}
+	seconds, latency := after.UptimeSeconds-before.UptimeSeconds, after.Latency.Since(before.Latency)
 	return Rates{
 		Commands: float64(after.Commands-before.Commands) / seconds, Errors: float64(after.Errors-before.Errors) / seconds,
 		P50Ms: latency.Quantile(0.5) / 1e6, P99Ms: latency.Quantile(0.99) / 1e6, CPU: (after.CPUSeconds - before.CPUSeconds) / seconds,

@@ -179,6 +179,7 @@ func (api *API) sample() adminapi.NodeStats {
 		load, n.Starting = o.Load(), false
 		n.Admission = &adminapi.Admission{WaitMs: 1000 * wait.Seconds(), WaitingClients: clients}
 		n.Users = usersOf(o.Users())
+		n.CountedFromSeconds = load.Since.Sub(api.watched.started).Seconds()
 	}
 	n.TimeMs, n.UptimeSeconds = time.Now().UnixMilli(), time.Since(api.watched.started).Seconds()
 	n.ClockAheadMs, n.TimeUnconfirmed = api.clockAheadMs(), api.guessesTime()
@@ -190,7 +191,7 @@ func (api *API) sample() adminapi.NodeStats {
 func usersOf(counts []stats.UserCount) (users []adminapi.UserStats) {
 	for _, u := range counts {
 		users = append(users, adminapi.UserStats{
-			Name: adminapi.Text(u.Name), Commands: u.Commands, BytesIn: u.BytesIn, BytesOut: u.BytesOut, Seconds: float64(u.Nanos) / 1e9,
+			Name: adminapi.Text(u.Name), Commands: u.Commands, Scripted: u.Scripted, BytesIn: u.BytesIn, BytesOut: u.BytesOut, Seconds: float64(u.Nanos) / 1e9,
 		})
 	}
 	return users

@@ -25,6 +25,8 @@ const (
 	maxClients = 100
 	maxHotKeys = 32
 	minShare   = 3
+	// clientShares is how many full lists of clients the members share, because all clients may be connected to a few nodes.
+	clientShares = 3
 	// maxNameBytes is where the names of clients, users and libraries are cut.
 	maxNameBytes = 128
 )
@@ -33,6 +35,8 @@ const (
 type activityShare struct {
 	Slow    int `json:"slow"`
 	Clients int `json:"clients"`
+	// Filter selects the clients, as in server.Observer.Clients.
+	Filter adminapi.Text `json:"filter"`
 }
 
 // nodeActivity is the answer to ask.Activity.
@@ -41,26 +45,25 @@ type nodeActivity struct {
 	adminapi.Activity
 }
 
-func (a nodeActivity) cutTo(share activityShare) nodeActivity {
-	a.Slow, a.Clients = firstOf(a.Slow, share.Slow), firstOf(a.Clients, share.Clients)
-	return a
-}
-
 func firstOf[T any](all []T, n int) []T { return all[:min(len(all), max(n, 0))] }
 
 // Activity returns the recent activity of all members, and makes them sample hot keys for the next minute. It checks no rights: see
 // ActivityFor. The result is shared, so do not change it.
 func (api *API) Activity(ctx context.Context) adminapi.Activity {
-	return api.watched.activity.get(ctx, gatheredFor, func() adminapi.Activity {
-		members := 1
-		if _, m := api.progress(); m != nil {
-			members = max(len(m.View().Document.Members), 1)
-		}
-		share := activityShare{Slow: max(maxSlow/members, minShare), Clients: max(maxClients/members, minShare)}
-		body, _ := json.Marshal(share) // numbers cannot fail
-		nodes, missing := gather(api, ask.Activity, body, api.ownActivity().cutTo(share), func(a nodeActivity) string { return a.Node })
-		return mergeActivity(nodes, missing)
-	})
+	return api.watched.activity.get(ctx, gatheredFor, func() adminapi.Activity { return api.FilteredActivity(nil) })
+}
+
+// FilteredActivity is Activity with only the clients whose address, name, user or library contains a text. Viewers cannot share its result,
+// so each call costs every member as much as CLIENT LIST.
+func (api *API) FilteredActivity(filter adminapi.Text) adminapi.Activity {
+	members := 1
+	if _, m := api.progress(); m != nil {
+		members = max(len(m.View().Document.Members), 1)
+	}
+	share := activityShare{Slow: max(maxSlow/members, minShare), Clients: max(clientShares*maxClients/members, minShare), Filter: filter}
+	body, _ := json.Marshal(share) // numbers and a text cannot fail
+	nodes, missing := gather(api, ask.Activity, body, api.ownShare(share), func(a nodeActivity) string { return a.Node })
+	return mergeActivity(nodes, missing)
 }
 
 // AnswerActivity answers ask.Activity.
@@ -69,7 +72,17 @@ func (api *API) AnswerActivity(_ object.NodeID, body []byte) ([]byte, error) {
 	if err := json.Unmarshal(body, &share); err != nil {
 		return nil, fmt.Errorf("question about activity: %w", err)
 	}
-	return json.Marshal(api.ownActivity().cutTo(share))
+	return json.Marshal(api.ownShare(share))
+}
+
+// ownShare returns this node's part of an Activity.
+func (api *API) ownShare(share activityShare) nodeActivity {
+	a := api.ownActivity()
+	if s := api.node.Server(); s != nil && len(share.Filter) > 0 {
+		a.Clients, a.ClientCount = clientsOf(a.Node, server.ObserverOf(s), share.Filter)
+	}
+	a.Slow, a.Clients = firstOf(a.Slow, share.Slow), firstOf(a.Clients, share.Clients)
+	return a
 }
 
 // ownActivity is kept for longer than ownStats, because it looks at every client.
@@ -88,10 +101,11 @@ func activityOf(node string, o server.Observer) nodeActivity {
 	for _, e := range o.Slow(maxSlow) {
 		c := adminapi.SlowCommand{
 			Node: node, ID: e.ID(), TimeMs: e.When.UnixMilli(), DurationUs: e.Duration.Microseconds(), DB: int(e.DB), Client: e.Addr, ClientName: nameText(e.Name),
-			User: nameText(e.User),
+			User: nameText(e.User), OmittedArgs: e.OmittedArgs, Partitions: e.Partitions,
 		}
-		for _, arg := range e.Args() {
-			c.Args = append(c.Args, adminapi.Text(arg))
+		for _, arg := range e.Args {
+			c.Args = append(c.Args, adminapi.Text(arg.Text))
+			c.OmittedBytes = append(c.OmittedBytes, arg.OmittedBytes)
 		}
 		a.Slow = append(a.Slow, c)
 	}
@@ -100,16 +114,21 @@ func activityOf(node string, o server.Observer) nodeActivity {
 			DB: int(k.DB), Key: k.Name, KeyBytes: k.Length, Sum: k.Sum, PerSecond: k.PerSecond, WritesPerSecond: k.WritesPerSecond,
 		})
 	}
-	var clients []server.Client
-	clients, a.ClientCount = o.Clients(maxClients)
+	a.Clients, a.ClientCount = clientsOf(node, o, nil)
+	return a
+}
+
+// clientsOf returns the first clients that match a filter, and how many clients match.
+func clientsOf(node string, o server.Observer, filter adminapi.Text) (listed []adminapi.Connection, total int) {
+	clients, total := o.Clients(maxClients, string(filter))
 	for _, c := range clients {
 		library := bytes.TrimSpace(slices.Concat(nameText(c.Library), []byte(" "), nameText(c.LibraryVersion)))
-		a.Clients = append(a.Clients, adminapi.Connection{
+		listed = append(listed, adminapi.Connection{
 			Node: node, ID: c.ID, Addr: c.Addr, Name: nameText(c.Name), User: nameText(c.User), Library: library, DB: c.DB, Command: c.Command, Flags: c.Flags,
 			AgeSeconds: c.AgeSeconds, IdleSeconds: c.IdleSeconds, BytesIn: c.BytesIn, BytesOut: c.BytesOut, BufferedBytes: c.BufferedBytes,
 		})
 	}
-	return a
+	return listed, total
 }
 
 func nameText(name string) adminapi.Text {

@@ -35,7 +35,7 @@ type NodeTimeline struct {
 	Points []Point `json:"points"`
 }
 
-// Point has a node's figures for one step. Requests and Latency are nil if the counters began during the step.
+// Point has a node's figures for one step. Requests and Latency are nil if the step has no adminapi.Baseline.
 type Point struct {
 	TimeMs      int64    `json:"time_ms"` // the end of the step: a multiple of StepMs, so that the points of all nodes line up
 	MemoryBytes int64    `json:"memory_bytes"`
@@ -110,11 +110,9 @@ func (r *recorder) timeline(store *engine.Store) NodeTimeline {
 
 func pointOf(at time.Time, before, now adminapi.NodeStats) Point {
 	p := Point{TimeMs: at.UnixMilli(), MemoryBytes: now.MemoryBytes, DiskBytes: now.DiskBytes}
-	if rates, ok := adminapi.RatesBetween(before, now); ok {
-		p.Requests, p.Latency = new(rates.Commands), slices.Clone(now.Latency.Counts)
-		for i, n := range before.Latency.Counts {
-			p.Latency[i] -= n
-		}
+	if base, ok := adminapi.Baseline(before, now); ok {
+		p.Requests = new(float64(now.Commands-base.Commands) / (now.UptimeSeconds - base.UptimeSeconds))
+		p.Latency = now.Latency.Since(base.Latency).Counts
 	}
 	return p
 }

@@ -5,12 +5,15 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/server"
 )
 
@@ -133,6 +136,52 @@ func TestRights(t *testing.T) {
 	b.do("ACL", "SETUSER", "app", "-getrange")
 	if k := app.find(0, "app:1"); k.Preview.Text != "" || !strings.Contains(k.Preview.Note, "NOPERM") {
 		t.Errorf("without GETRANGE: %+v", k)
+	}
+}
+
+func TestRightsToLongSlowCommands(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do(strings.Fields("MSET " + strings.Repeat("app:many v ", 20))...)
+	b.do("SET", "app:long", strings.Repeat("v", 200))
+	b.do("SET", "app:... (1 more bytes)", "v")
+	b.do("SET", "app:"+strings.Repeat("cut", 50), "secret")
+	b.do(strings.Fields("BLPOP " + strings.Repeat("app:q ", 29) + "secret:q app:q 0.001")...)
+	b.do("ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@read", "+slowlog")
+	var a adminapi.Activity
+	b.as("app", "pw").read("activity", nil, &a)
+	var got []string
+	for _, s := range a.Slow {
+		got = append(got, fmt.Sprintf("%s: %d+%d arguments, %d bytes cut", s.Args[1], len(s.Args), s.OmittedArgs, s.OmittedBytes[2]))
+	}
+	want := []string{"app:... (1 more bytes): 3+0 arguments, 0 bytes cut", "app:long: 3+0 arguments, 72 bytes cut", "app:many: 31+10 arguments, 0 bytes cut"}
+	if !slices.Equal(got, want) {
+		t.Errorf("app sees %q, want %q", got, want)
+	}
+}
+
+func TestFilterOfClients(t *testing.T) {
+	b := newRig(t, true).local()
+	b.do("CLIENT", "SETNAME", "Worker-7")
+	b.do("CLIENT", "SETINFO", "LIB-NAME", "go-redis")
+	b.do("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@read")
+	matches := func(b browser, filter string) int {
+		var a adminapi.Activity
+		b.read("activity?clients="+url.QueryEscape(filter), nil, &a)
+		return a.ClientCount
+	}
+	owner, app := b.as("default", ""), b.as("app", "pw")
+	for filter, want := range map[string]int{"": 1, "wORKER": 1, "default": 1, "go-r": 1, b.client.LocalAddr().String(): 1, "worker-8": 0, `\xff`: 0} {
+		if got := matches(owner, filter); got != want {
+			t.Errorf("%d clients match %q, want %d", got, filter, want)
+		}
+	}
+	if matches(app, "worker-7") != matches(app, "worker-8") {
+		t.Error("a user without CLIENT LIST can guess the names of clients")
+	}
+	for _, filter := range []string{"%5Cq", strings.Repeat("x", maxFilterBytes+1)} {
+		if status, text := owner.ask("activity?clients="+filter, nil); status != http.StatusBadRequest {
+			t.Errorf("filter %.10s: %d %s", filter, status, text)
+		}
 	}
 }
 

@@ -7,7 +7,7 @@
 //	GET  /console/api/overview  the ring, its nodes and its partitions
 //	GET  /console/api/stats     counters of all nodes
 //	GET  /console/api/timeline  the last hour of all nodes
-//	GET  /console/api/activity  slow commands, hot keys and clients
+//	GET  /console/api/activity  slow commands, hot keys and clients; ?clients=TEXT filters the clients
 //	POST /console/api/key       where a key is, and the start of its value. A POST keeps the key out of the logs of proxies
 //
 // The routes serve this page only, and may change with it. Programs use package adminapi.

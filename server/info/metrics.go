@@ -144,7 +144,8 @@ func (r *Reporter) collectUsers(w metricWriter) {
 	for _, u := range r.src.Totals.Users.All() {
 		quoted := strconv.Quote(u.Name) // a name may have any bytes, but a label must be UTF-8
 		w.labels = prometheus.Labels{"user": quoted[1 : len(quoted)-1]}
-		w.counter("user_commands_total", "Commands that a user's clients sent, including refused commands.", u.Commands)
+		w.counter("user_commands_total", "Commands of a user's clients and of their scripts, including refused commands.", u.Commands)
+		w.counter("user_script_commands_total", "The part of rondo_user_commands_total that scripts called.", u.Scripted)
 		w.counter("user_input_bytes_total", "Bytes received from a user's clients.", u.BytesIn)
 		w.counter("user_output_bytes_total", "Bytes sent to a user's clients.", u.BytesOut)
 		w.value("user_seconds_total", "How long a user's connections waited for replies inside the server, without blocked waits.",

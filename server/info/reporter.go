@@ -25,13 +25,15 @@ type Reporter struct {
 	startup  atomic.Int64                   // the memory use at the first reading
 	baseline atomic.Pointer[lifetimeCounts] // at the last ResetStats
 
-	earlierChanges atomic.Int64 // the changes before the last ResetStats
+	earlierChanges atomic.Int64           // the changes before the last ResetStats
+	origin         atomic.Pointer[origin] // of the current counts
 }
 
 // New returns a reporter that reads src.
 func New(src Sources) *Reporter {
 	r := &Reporter{src: src}
 	r.baseline.Store(new(lifetimeCounts))
+	r.origin.Store(originNow())
 	return r
 }
 
@@ -57,6 +59,7 @@ func (r *Reporter) ResetStats() {
 		c.Stats.Reset()
 	}
 	r.baseline.Store(new(r.lifetimeCounts()))
+	r.origin.Store(originNow())
 }
 
 // changes returns how many write commands have succeeded since the last ResetStats.
@@ -69,11 +72,25 @@ func (r *Reporter) changes() (n int64) {
 	return n
 }
 
-// Process returns the resident memory of the process, and the CPU time that it has used.
-func (r *Reporter) Process() (residentBytes int64, cpuSeconds float64) {
-	cpu := processCPU()
-	return r.readMemory().resident, cpu.user + cpu.sys
+// origin is the moment at which the counts were zero: the start of the server, or the last ResetStats.
+type origin struct {
+	at         time.Time
+	cpuSeconds float64
 }
+
+func originNow() *origin {
+	cpu := processCPU()
+	return &origin{at: time.Now(), cpuSeconds: cpu.user + cpu.sys}
+}
+
+// Counting returns when the counts were zero, and the CPU time that the process has used since.
+func (r *Reporter) Counting() (since time.Time, cpuSeconds float64) {
+	from := r.origin.Load()
+	return from.at, originNow().cpuSeconds - from.cpuSeconds
+}
+
+// ResidentBytes returns the resident memory of the process.
+func (r *Reporter) ResidentBytes() int64 { return r.readMemory().resident }
 
 // lifetimeCounts are counts that their owners never reset. INFO subtracts a baseline from them.
 type lifetimeCounts struct{ in, out, reads, writes, expired, evicted int64 }

@@ -18,16 +18,21 @@ const (
 
 // SlowEntry is a command that took long.
 type SlowEntry struct {
-	id         int64
-	args       []resp.Value
-	When       time.Time
-	Duration   time.Duration
-	Addr, Name string // of the client
-	User       string // SLOWLOG GET shows neither the user nor the database
-	DB         uint8
-	// Partitions is how many a transaction over several slots has touched; 0 for other commands. It is shown as a last argument, since
-	// clients expect an entry to have six fields.
-	Partitions int
+	id          int64
+	Args        []SlowArg // the first arguments. Slowlog.Add sets them
+	OmittedArgs int       // how many arguments followed Args
+	When        time.Time
+	Duration    time.Duration
+	Addr, Name  string // of the client
+	User        string // SLOWLOG GET shows neither the user nor the database
+	DB          uint8
+	Partitions  int // how many a transaction over several slots has touched; 0 for other commands
+}
+
+// SlowArg is the start of an argument of a slow command.
+type SlowArg struct {
+	Text         string
+	OmittedBytes int // how many bytes followed Text
 }
 
 // Slowlog keeps the last slow commands. A fast command costs one atomic load.
@@ -65,10 +70,7 @@ func (l *Slowlog) trimLocked() {
 // Add logs a command. It copies the parts of the arguments that it keeps, so that the log does not hold large values in memory.
 // REQUIRES: args are redacted.
 func (l *Slowlog) Add(e SlowEntry, args [][]byte) {
-	e.args = trimArgs(args)
-	if e.Partitions > 0 {
-		e.args = append(e.args, resp.BulkString(fmt.Sprintf("... (partitions: %d)", e.Partitions)))
-	}
+	e.Args, e.OmittedArgs = trimArgs(args)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e.id = l.lastID
@@ -106,39 +108,43 @@ func (l *Slowlog) Reset() {
 // ID returns the entry's number, which is unique within a run of the node.
 func (e *SlowEntry) ID() int64 { return e.id }
 
-// Args returns the arguments as SLOWLOG GET shows them.
-func (e *SlowEntry) Args() []string {
-	args := make([]string, len(e.args))
-	for i := range e.args {
-		args[i] = e.args[i].Str
-	}
-	return args
-}
-
 // Reply is the entry as SLOWLOG GET shows it.
 func (e *SlowEntry) Reply() resp.Value {
 	return resp.Array(
 		resp.Int(e.id), resp.Int(e.When.Unix()), resp.Int(e.Duration.Microseconds()),
-		resp.Array(e.args...), resp.BulkString(e.Addr), resp.BulkString(e.Name),
+		resp.Array(resp.BulkStrings(e.markedArgs())...), resp.BulkString(e.Addr), resp.BulkString(e.Name),
 	)
 }
 
-// trimArgs keeps the first 32 arguments, each up to 128 bytes, and says how much is left out.
-func trimArgs(args [][]byte) []resp.Value {
+// markedArgs returns the arguments with Redis's markers for omitted parts. The partitions get such a marker too, because clients expect
+// an entry to have six fields.
+func (e *SlowEntry) markedArgs() (words []string) {
+	for _, a := range e.Args {
+		word := a.Text
+		if a.OmittedBytes > 0 {
+			word += fmt.Sprintf("... (%d more bytes)", a.OmittedBytes)
+		}
+		words = append(words, word)
+	}
+	if e.OmittedArgs > 0 {
+		words = append(words, fmt.Sprintf("... (%d more arguments)", e.OmittedArgs))
+	}
+	if e.Partitions > 0 {
+		words = append(words, fmt.Sprintf("... (partitions: %d)", e.Partitions))
+	}
+	return words
+}
+
+// trimArgs copies the start of the first arguments, and returns how many arguments it has omitted.
+func trimArgs(args [][]byte) (kept []SlowArg, omitted int) {
 	n := len(args)
 	if n > slowlogMaxArgs {
-		n = slowlogMaxArgs - 1
+		n = slowlogMaxArgs - 1 // the marker counts too
 	}
-	out := make([]resp.Value, 0, n+1)
-	for _, a := range args[:n] {
-		if len(a) <= slowlogMaxBytes {
-			out = append(out, resp.BulkString(string(a)))
-			continue
-		}
-		out = append(out, resp.BulkString(fmt.Sprintf("%s... (%d more bytes)", a[:slowlogMaxBytes], len(a)-slowlogMaxBytes)))
+	kept = make([]SlowArg, n)
+	for i, a := range args[:n] {
+		size := min(len(a), slowlogMaxBytes)
+		kept[i] = SlowArg{Text: string(a[:size]), OmittedBytes: len(a) - size}
 	}
-	if n < len(args) {
-		out = append(out, resp.BulkString(fmt.Sprintf("... (%d more arguments)", len(args)-n)))
-	}
-	return out
+	return kept, len(args) - n
 }

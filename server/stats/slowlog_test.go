@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/rondokv/rondo/resp"
 )
 
 // The circular buffer behaves like a list to which new entries are added at the front.
@@ -67,17 +69,23 @@ func TestSlowlogThreshold(t *testing.T) {
 
 // The texts are those of redis-server 7.0.15.
 func TestSlowlogTrimsArguments(t *testing.T) {
+	shown := func(args [][]byte) []resp.Value {
+		var log Slowlog
+		log.Configure(0, 1)
+		log.Add(SlowEntry{}, args)
+		return log.Newest(1)[0].Reply().Elems[3].Elems
+	}
 	args := [][]byte{[]byte("set"), []byte("foo"), []byte(strings.Repeat("x", 160))}
-	got := trimArgs(args)
+	got := shown(args)
 	if want := strings.Repeat("x", 128) + "... (32 more bytes)"; got[2].Str != want {
 		t.Errorf("got %q", got[2].Str)
 	}
 	args = make([][]byte, 33)
-	got = trimArgs(args)
+	got = shown(args)
 	if len(got) != 32 || got[31].Str != "... (2 more arguments)" {
 		t.Errorf("%d arguments, the last %q", len(got), got[len(got)-1].Str)
 	}
-	if got := trimArgs(args[:32]); len(got) != 32 || got[31].Str != "" {
+	if got := shown(args[:32]); len(got) != 32 || got[31].Str != "" {
 		t.Errorf("32 arguments became %d, the last %q", len(got), got[len(got)-1].Str)
 	}
 }

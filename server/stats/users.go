@@ -1,7 +1,6 @@
 package stats
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +18,8 @@ const (
 
 // User has the counters of one user's connections.
 type User struct {
-	Commands atomic.Int64 // as the clients have sent them, whether they ran or not
+	Sent     atomic.Int64 // commands that the clients have sent, whether they ran or not
+	Scripted atomic.Int64 // commands that the clients' scripts have called, whether they ran or not
 	BytesIn  atomic.Int64
 	BytesOut atomic.Int64
 	Nanos    atomic.Int64 // for which the connections have waited for replies, without blocked waits
@@ -27,14 +27,24 @@ type User struct {
 
 // UserCount is a copy of the counters of a User.
 type UserCount struct {
-	Name                               string
-	Commands, BytesIn, BytesOut, Nanos int64
+	Name                     string
+	Commands                 int64 // sent and scripted
+	Scripted                 int64
+	BytesIn, BytesOut, Nanos int64
+}
+
+func (u *User) count(name string) UserCount {
+	scripted := u.Scripted.Load()
+	return UserCount{
+		Name: name, Commands: u.Sent.Load() + scripted, Scripted: scripted, BytesIn: u.BytesIn.Load(), BytesOut: u.BytesOut.Load(), Nanos: u.Nanos.Load(),
+	}
 }
 
 // Users has the counters of at most MaxUsers users, and of OtherUsers.
 type Users struct {
 	mu     sync.Mutex
 	byName map[string]*User
+	pruned int64 // the commands of deleted users
 }
 
 // Of returns the counters of a user. It takes a lock, so a connection keeps the result.
@@ -61,25 +71,17 @@ func (t *Users) fullLocked() bool {
 	return named >= MaxUsers
 }
 
-// Prune makes space for new users if the table is full. It drops the counters of deleted users.
+// Prune drops the counters of deleted users. It calls exists under its lock: otherwise a user could be created again after the call, and
+// that user's connections would keep counters that are then dropped. REQUIRES: exists does not use t.
 func (t *Users) Prune(exists func(name string) bool) {
-	var names []string
-	t.mu.Lock()
-	if t.fullLocked() {
-		names = slices.Collect(maps.Keys(t.byName))
-	}
-	t.mu.Unlock()
-	for _, name := range names {
-		if name != OtherUsers && !exists(name) {
-			t.drop(name)
-		}
-	}
-}
-
-func (t *Users) drop(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.byName, name)
+	for name, u := range t.byName {
+		if name != OtherUsers && !exists(name) {
+			t.pruned += u.count(name).Commands
+			delete(t.byName, name)
+		}
+	}
 }
 
 // All returns the counts, sorted by name.
@@ -88,18 +90,31 @@ func (t *Users) All() []UserCount {
 	defer t.mu.Unlock()
 	all := make([]UserCount, 0, len(t.byName))
 	for name, u := range t.byName {
-		all = append(all, UserCount{name, u.Commands.Load(), u.BytesIn.Load(), u.BytesOut.Load(), u.Nanos.Load()})
+		all = append(all, u.count(name))
 	}
 	slices.SortFunc(all, func(a, b UserCount) int { return strings.Compare(a.Name, b.Name) })
 	return all
+}
+
+// Commands returns the commands of all users, including deleted users.
+func (t *Users) Commands() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	total := t.pruned
+	for name, u := range t.byName {
+		total += u.count(name).Commands
+	}
+	return total
 }
 
 // Reset sets all counts to zero. The users stay, because connections refer to them.
 func (t *Users) Reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.pruned = 0
 	for _, u := range t.byName {
-		u.Commands.Store(0)
+		u.Sent.Store(0)
+		u.Scripted.Store(0)
 		u.BytesIn.Store(0)
 		u.BytesOut.Store(0)
 		u.Nanos.Store(0)

@@ -193,7 +193,7 @@ func OnMultiSlot(hook func(*cluster.Call)) func(*server.Options) {
 
 // Clients returns the connected clients, without connecting.
 func (r *Server) Clients() []server.Client {
-	all, _ := server.ObserverOf(r.Srv).Clients(math.MaxInt)
+	all, _ := server.ObserverOf(r.Srv).Clients(math.MaxInt, "")
 	return all
 }
 

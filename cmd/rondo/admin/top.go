@@ -54,7 +54,7 @@ type topNode struct {
 	ID    string              `json:"id"`
 	Name  string              `json:"name"` // the id if the node has no name of its own
 	State string              `json:"state"`
-	Rates *adminapi.Rates     `json:"rates,omitempty"` // nil: there are no two samples to compare
+	Rates *adminapi.Rates     `json:"rates,omitempty"` // nil: the samples have no adminapi.Baseline
 	Stats *adminapi.NodeStats `json:"stats,omitempty"` // nil: the node gave no answer
 }
 
@@ -66,6 +66,9 @@ func newTop(p cli.Process) *cobra.Command {
 get the most commands, and the latest slow commands. On a terminal the screen is
 redrawn until you press Ctrl-C. Into a pipe or a file, the samples are printed one
 after another.
+
+CMD/S includes refused commands and the commands that scripts call. P50 and P99
+are estimates, which may be off by a factor of two.
 
 A user's figures are summed over all nodes. BUSY is how many of the user's
 connections wait for a reply, on average. Blocked connections do not count.
@@ -237,6 +240,9 @@ func (sc screen) draw(s *topSample, flags string) []string {
 	if slices.ContainsFunc(s.Nodes, func(n topNode) bool { return n.State == "up" && n.Stats == nil }) {
 		lines = append(lines, sc.wrap("A node that is up without figures is slow.")...)
 	}
+	if names := withoutRates(s.Nodes); len(names) > 0 {
+		lines = append(lines, sc.wrap("No rates from "+strings.Join(names, ", ")+" yet. The total and the users cover only the other nodes.")...)
+	}
 	if len(s.Users) > 0 {
 		lines = slices.Concat(lines, []string{""}, userTable(s.Users, sc.entries(len(lines), 3)))
 	}
@@ -245,6 +251,16 @@ func (sc screen) draw(s *topSample, flags string) []string {
 	}
 	entries := sc.entries(len(lines), 2)
 	return sc.fit(slices.Concat(lines, []string{""}, hotKeyTable(s.Activity, entries), []string{""}, slowTable(s, entries)))
+}
+
+// withoutRates returns the names of the nodes that serve clients, but have no rates.
+func withoutRates(nodes []topNode) (names []string) {
+	for _, n := range nodes {
+		if n.Stats != nil && !n.Stats.Starting && n.Rates == nil {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // entries returns the length of each of some tables that share the screen below the used rows.
@@ -329,7 +345,7 @@ func mostTelling(nodes []topNode, limit int) []topNode {
 func nodeRow(n topNode) []string {
 	rates, gauges := []string{"-", "-", "-", "-", "-"}, []string{"-", "-", "-", "-", "-"}
 	if r := n.Rates; r != nil {
-		rates = []string{rateText(r.Commands), rateText(r.Errors), millisText(r.P50Ms), millisText(r.P99Ms), fmt.Sprintf("%.0f%%", 100*r.CPU)}
+		rates = []string{rateText(r.Commands), rateText(r.Errors), estimateText(r.P50Ms), estimateText(r.P99Ms), fmt.Sprintf("%.0f%%", 100*r.CPU)}
 	}
 	if s := n.Stats; s != nil && !s.Starting {
 		gauges = []string{shortSize(s.MemoryBytes), shortSize(s.DiskBytes), strconv.FormatInt(s.Keys, 10), strconv.Itoa(s.Clients), admissionText(s.Admission)}
@@ -368,10 +384,11 @@ func totalRow(nodes []topNode) []string {
 
 // userTable returns a line for at most limit users.
 func userTable(users []adminapi.UserRates, limit int) []string {
-	rows := [][]string{{"USER", "CMD/S", "IN/S", "OUT/S", "BUSY"}}
+	rows := [][]string{{"USER", "CMD/S", "IN SCRIPTS", "IN/S", "OUT/S", "BUSY"}}
 	for _, u := range users[:min(len(users), limit)] {
 		rows = append(rows, []string{
-			cutText(u.Name.String(), topNameBytes), rateText(u.Commands), shortSize(int64(u.BytesIn)), shortSize(int64(u.BytesOut)), fmt.Sprintf("%.2f", u.Busy),
+			cutText(u.Name.String(), topNameBytes), rateText(u.Commands), rateText(u.Scripted),
+			shortSize(int64(u.BytesIn)), shortSize(int64(u.BytesOut)), fmt.Sprintf("%.2f", u.Busy),
 		})
 	}
 	return columnsOf(rows, 0)
@@ -414,18 +431,34 @@ func slowTable(s *topSample, limit int) []string {
 				now = s.Nodes[i].Stats.TimeMs // this machine's clock may differ
 			}
 		}
-		var words []string
-		for _, arg := range c.Args {
-			words = append(words, wordText(arg))
-		}
 		client := cutText(cmp.Or(c.ClientName.String(), c.Client), topNameBytes)
 		user := cli.OrDash(cutText(c.User.String(), topNameBytes))
 		rows = append(rows, []string{
-			ageText(now - c.TimeMs), millisText(float64(c.DurationUs) / 1000), node, user, strconv.Itoa(c.DB), client,
-			cutText(strings.Join(words, " "), topCommandBytes),
+			ageText(now - c.TimeMs), millisText(float64(c.DurationUs) / 1000), node, user, strconv.Itoa(c.DB), client, commandText(c),
 		})
 	}
 	return columnsOf(rows, 2, 3, 5, 6)
+}
+
+// commandText returns a slow command, and notes on it. An argument cannot pass for a note, because a word with a space has quotes.
+func commandText(c adminapi.SlowCommand) string {
+	var words []string
+	for _, arg := range c.Args {
+		words = append(words, wordText(arg))
+	}
+	for i, omitted := range c.OmittedBytes {
+		if omitted > 0 {
+			words[i] += fmt.Sprintf("... (%d more bytes)", omitted)
+		}
+	}
+	if c.OmittedArgs > 0 {
+		words = append(words, fmt.Sprintf("... (%d more arguments)", c.OmittedArgs))
+	}
+	text := cutText(strings.Join(words, " "), topCommandBytes)
+	if c.Partitions > 0 {
+		text += fmt.Sprintf("  (partitions: %d)", c.Partitions)
+	}
+	return text
 }
 
 // columnsOf aligns the cells of rows: to the left in the columns that left names, and otherwise to the right.
@@ -483,6 +516,14 @@ func millisText(ms float64) string {
 		return fmt.Sprintf("%.0fms", ms)
 	}
 	return fmt.Sprintf("%.1fs", ms/1000)
+}
+
+// estimateText marks a percentile, which is only known to lie in a bucket of a histogram.
+func estimateText(ms float64) string {
+	if ms == 0 {
+		return "-"
+	}
+	return "~" + millisText(ms)
 }
 
 func ageText(ms int64) string {

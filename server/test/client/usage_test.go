@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/server"
+	"github.com/rondokv/rondo/server/info"
 	"github.com/rondokv/rondo/server/stats"
 	"github.com/rondokv/rondo/test/servertest"
 )
@@ -41,8 +42,8 @@ func TestUserCountsEqualWhatClientsSent(t *testing.T) {
 		batch := []string{"AUTH batch pw", "GET k", "SELECT 1"}
 		c := r.DialForward()
 		c.Pipelined(strings.Join(append(shop, batch...), "; "))
-		if got := countOf(r, "shop").Commands; got != int64(len(shop)) {
-			t.Errorf("shop has %d commands, want %d", got, len(shop))
+		if got := countOf(r, "shop"); got.Commands != int64(len(shop))+1 || got.Scripted != 1 {
+			t.Errorf("shop has %+v, want %d commands, and one more of a script", got, len(shop))
 		}
 		got := countOf(r, "batch")
 		if want := int64(len("+OK\r\n$1\r\n3\r\n+OK\r\n")); got.Commands != int64(len(batch)) || got.BytesOut != want {
@@ -51,6 +52,52 @@ func TestUserCountsEqualWhatClientsSent(t *testing.T) {
 		c.Want("OK", "CONFIG", "RESETSTAT")
 		if got := countOf(r, "shop"); got != (stats.UserCount{Name: "shop"}) {
 			t.Errorf("after a reset: %+v", got)
+		}
+	})
+}
+
+func TestUsersAddUpToTheLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := serverWithTeams(t)
+		const script = "EVAL redis.call('get','k')redis.pcall('keys','*')redis.call('get','k') 0" // KEYS is refused
+		r.DialForward().Pipelined("AUTH shop pw; MULTI; " + script + "; EXEC; AUTH batch pw; KEYS *; NOSUCH; MULTI; GET k; DISCARD")
+		r.DialForward().Pipelined("AUTH shop pw; " + script)
+		shop, batch := countOf(r, "shop"), countOf(r, "batch")
+		if shop.Commands != 12 || shop.Scripted != 6 {
+			t.Errorf("shop has %+v, want 12 commands, and 6 of them in scripts", shop)
+		}
+		if batch.Commands != 6 || batch.Scripted != 0 {
+			t.Errorf("batch has %+v, want 6 commands, and none in scripts", batch)
+		}
+		sum := shop.Commands + batch.Commands + countOf(r, "default").Commands
+		if total := server.ObserverOf(r.Srv).Load().Commands; total != sum {
+			t.Errorf("the total is %d, but the users have %d commands", total, sum)
+		}
+	})
+}
+
+func TestDeletedUserIsNotCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := serverWithTeams(t)
+		r.DialForward().Pipelined("AUTH shop pw; PING")
+		r.DialForward().Want(":1", "ACL", "DELUSER", "shop")
+		time.Sleep(2 * info.SampleInterval)
+		if got := countOf(r, "shop"); got != (stats.UserCount{}) {
+			t.Errorf("the deleted user has %+v", got)
+		}
+	})
+}
+
+func TestLoadSaysWhenItsCountsBegan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := servertest.NewServer(t)
+		time.Sleep(time.Minute)
+		if counted := time.Since(server.ObserverOf(r.Srv).Load().Since); counted < time.Minute || counted > time.Hour {
+			t.Errorf("a minute after the start, the counts cover %v", counted)
+		}
+		r.DialForward().Want("OK", "CONFIG", "RESETSTAT")
+		if counted := time.Since(server.ObserverOf(r.Srv).Load().Since); counted > time.Second {
+			t.Errorf("after a reset, the counts cover %v", counted)
 		}
 	})
 }
@@ -91,7 +138,8 @@ func TestSlowCommandNamesUserAndDatabase(t *testing.T) {
 	c.Pipelined("AUTH shop pw; SELECT 3; GET k")
 	c.Do("PING") // the entry is made after the reply is encoded
 	for _, e := range server.ObserverOf(r.Srv).Slow(-1) {
-		if e.Args()[0] == "GET" && e.User == "shop" && e.DB == 3 && len(e.Reply().Elems) == 6 {
+		ofShop := e.User == "shop" && e.DB == 3
+		if e.Args[0].Text == "GET" && ofShop && len(e.Reply().Elems) == 6 {
 			return
 		}
 	}
