@@ -142,6 +142,12 @@ func (b browser) see(selector, text string) {
 	b.do("see", selector, text)
 }
 
+// until waits until an expression is true in the page.
+func (b browser) until(expression string) {
+	b.t.Helper()
+	b.do("until", expression)
+}
+
 // clean expects no error in the browser's console and no request to another origin since the last call, except errors with these texts.
 func (b browser) clean(expected ...string) {
 	b.t.Helper()

@@ -25,6 +25,13 @@ func TestConsole(t *testing.T) {
 	b.run("FailedRequests", testFailedRequests)
 	b.run("HiddenTab", testHiddenTab)
 	b.run("Users", testUsers)
+	b.run("UsersAddUp", testUsersAddUp)
+	b.run("SlowTransaction", testSlowTransaction)
+	b.run("ManyClients", testManyClients)
+	b.run("HotKeys", testHotKeys)
+	b.run("Phone", testPhone)
+	b.run("CountersBeginAgain", testCountersBeginAgain)
+	b.run("Latency", testLatency)
 	b.run("Logins", testLogins)
 	b.run("TLS", testTLS)
 	b.run("OtherMachine", testOtherMachine)
@@ -225,7 +232,7 @@ func testStandalone(t *testing.T, b browser) {
 	b.do("press", "#theme", "Enter")
 	b.do("press", "#theme", "Enter")
 	b.want(`"dark"`, "evaluate", "getComputedStyle(document.body).colorScheme")
-	b.want("[null,50,null,null,50,null,null,50]", "evaluate", historyTest)
+	b.want("[null,50,null,null,50,9000,10,50,null,5]", "evaluate", historyTest)
 	b.want(`["That stays true if one more node fails.","If b or c fails next, QUORUM fails for up to 1 of 2 partitions."]`, "evaluate", outlookTest)
 	b.clean()
 
@@ -282,11 +289,13 @@ const outlookTest = `Promise.all([import("/console/model.js"), import("/console/
 	}))`
 
 // historyTest returns the rates of a node that works, is down, returns, and restarts with a counter that has already overtaken the old one.
+// Then its counters are reset twice, the second time just before a sample.
 const historyTest = `import("/console/history.js").then(({ History }) => {
 	const history = new History();
-	const up = (incarnation, uptime_seconds, commands) => [{ id: "a", incarnation, uptime_seconds, commands, errors: 0, latency: {} }];
-	[up(1, 2, 100), up(1, 4, 200), [], up(1, 8, 400), up(1, 10, 500), up(2, 11, 9000), up(2, 13, 10), up(2, 15, 110)]
-		.forEach((nodes, i) => history.add({ nodes }, 2000 * i));
+	const up = (incarnation, counted_from_seconds, uptime_seconds, commands) =>
+		[{ id: "a", incarnation, counted_from_seconds, uptime_seconds, commands, errors: 0, latency: {} }];
+	[up(1, 0, 62, 100), up(1, 0, 64, 200), [], up(1, 0, 68, 400), up(1, 0, 70, 500), up(2, 0, 1, 9000), up(2, 2, 3, 10), up(2, 2, 5, 110),
+		up(2, 6.99, 7, 1), up(2, 6.99, 9, 11)].forEach((nodes, i) => history.add({ nodes }, 2000 * i));
 	return history.samples.map((s) => s.nodes.get("a")?.requests ?? null);
 })`
 

@@ -3,6 +3,7 @@
 package console
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -17,18 +18,28 @@ func startNode(t *testing.T, flags ...string) (*harness.Node, *harness.Conn) {
 	return n, harness.Dial(t, n.Clients)
 }
 
-// repeat sends a command until the test ends.
-func repeat(t *testing.T, c *harness.Conn, command ...string) {
+// dialAs creates a user with all rights, and connects to a standalone node as that user.
+func dialAs(t *testing.T, n *harness.Node, user string) *harness.Conn {
+	c := harness.Dial(t, n.Clients)
+	must(t, c, "ACL", "SETUSER", user, "on", ">pw", "~*", "+@all")
+	must(t, c, "AUTH", user, "pw")
+	return c
+}
+
+// repeat sends a command until stop is called, or the test ends.
+func repeat(t *testing.T, c *harness.Conn, command ...string) (stop func()) {
+	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	t.Cleanup(func() { <-ended })
 	go func() {
 		defer close(ended)
 		tick := time.NewTicker(2 * time.Millisecond)
 		defer tick.Stop()
-		for ; t.Context().Err() == nil; <-tick.C {
+		for ; ctx.Err() == nil; <-tick.C {
 			c.Do(command...)
 		}
 	}()
+	return stop
 }
 
 // Each key can be looked up as the slow commands show it.
@@ -125,13 +136,7 @@ const roundsTest = `new Promise((done) => {
 
 func testUsers(t *testing.T, b browser) {
 	n, c := startNode(t)
-	as := func(user string) *harness.Conn {
-		must(t, c, "ACL", "SETUSER", user, "on", ">pw", "~*", "+@all")
-		conn := harness.Dial(t, n.Clients)
-		must(t, conn, "AUTH", user, "pw")
-		return conn
-	}
-	idle, busy := as("zoë"), as("batch")
+	idle, busy := dialAs(t, n, "zoë"), dialAs(t, n, "batch")
 	must(t, c, "CONFIG", "SET", "slowlog-log-slower-than", "0")
 	must(t, idle, "SELECT", "2")
 	must(t, idle, "SET", "k", "v")
@@ -143,17 +148,19 @@ func testUsers(t *testing.T, b browser) {
 	b.see("#slow td:has-text('SET k v')", "database 2 · user zoë")
 	b.see("#users tbody tr:first-child:has-text('batch') td:nth-child(3):text-matches('[KM]B')", "")
 	b.see("#users tr:has-text('zoë') td:nth-child(2):text-is('0')", "")
-	b.want("[[null,null,null,null],[50,500,5000,0.5],[null,null,null,null]]", "evaluate", usageTest)
+	b.want("[[null,null,null,null],[50,500,5000,0.5],[150,1500,15000,1.5]]", "evaluate", usageTest)
 	b.do("scene", "users")
+	must(t, c, "ACL", "DELUSER", "zoë")
+	b.see("#users:not(:has-text('zoë'))", "batch")
 	b.clean()
 }
 
 // usageTest returns the rates of a user in a first sample, in a second, and after a restart.
 const usageTest = `import("/console/history.js").then(({ History }) => {
 	const history = new History();
-	return [[1, 2, 100], [1, 4, 200], [2, 6, 900]].map(([incarnation, uptime_seconds, n], i) => {
+	return [[1, 62, 100], [1, 64, 200], [2, 6, 900]].map(([incarnation, uptime_seconds, n], i) => {
 		const users = [{ name: "ann", commands: n, bytes_in: 10 * n, bytes_out: 100 * n, seconds: n / 100 }];
-		history.add({ nodes: [{ id: "a", incarnation, uptime_seconds, commands: n, errors: 0, latency: {}, users }] }, 2000 * i);
+		history.add({ nodes: [{ id: "a", incarnation, uptime_seconds, counted_from_seconds: 0, commands: n, errors: 0, latency: {}, users }] }, 2000 * i);
 		const [{ requests, received, sent, busy }] = history.users.get("a");
 		return [requests, received, sent, busy];
 	});

@@ -6,7 +6,7 @@ import { over, percentile, sum, valuesOf } from "./history.js";
 import { colours } from "./model.js";
 
 const requests = new Chart(byId("chart-requests"), { title: "Requests", axis: format.short, value: format.rate });
-const latency = new Chart(byId("chart-latency"), { title: "Latency", axis: format.micros, value: format.micros, logarithmic: true });
+const latency = new Chart(byId("chart-latency"), { title: "Latency", axis: format.micros, value: format.aboutMicros, logarithmic: true });
 const memory = new Chart(byId("chart-memory"), { title: "Memory", axis: format.bytes, value: format.bytes, base: 1024 });
 const disk = new Chart(byId("chart-disk"), { title: "Disk", axis: format.bytes, value: format.bytes, base: 1024 });
 
@@ -16,7 +16,7 @@ export function showCharts(model, history, selected) {
   const times = samples.map((s) => s.ms);
   const chosen = model.byId.get(selected);
   const byNode = (field) => seriesByNode(model.members, samples, field, chosen);
-  const ofLatency = (share) => samples.map((s) => percentile(chosen ? [s.nodes.get(selected)] : [...s.nodes.values()], share));
+  const ofLatency = (share) => samples.map((s) => percentile(chosen ? [s.nodes.get(selected)] : [...s.nodes.values()], share)?.estimate ?? null);
   const lowest = (field, text) => over(valuesOf(latest, field).filter((v) => v > 0), (values) => text(format.bytes(Math.min(...values))));
 
   requests.update({ times, note: "commands per second", series: byNode("requests") });

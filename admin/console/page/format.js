@@ -15,6 +15,7 @@ export const rate = known((n) => (n < 10 ? String(Math.round(n * 10) / 10) : cou
 export const percent = known((share) => `${count(100 * share)}%`);
 export const bytes = known((n) => scaled(n, 1024, [" B", " KB", " MB", " GB", " TB", " PB"]));
 export const micros = known((n) => scaled(n, 1000, [" µs", " ms", " s"]));
+export const aboutMicros = known((n) => `~${micros(Number(n.toPrecision(2)))}`);
 export const clock = known((ms) => new Date(ms).toLocaleTimeString("en-GB"));
 export const plural = (n, one, many = `${one}s`) => `${count(n)} ${n === 1 ? one : many}`;
 

@@ -7,6 +7,7 @@ import { History } from "./history.js";
 import { showSession } from "./login.js";
 import { Lookup } from "./lookup.js";
 import { markUnknown, modelOf } from "./model.js";
+import { escaped } from "./names.js";
 import { showNodes } from "./nodes.js";
 import { showNotice } from "./notice.js";
 import { showRing } from "./ring.js";
@@ -94,10 +95,16 @@ async function refreshPast() {
   drawFigures();
 }
 
+const clientFilter = () => byId("filter").value.trim();
+
 async function refreshActivity() {
   if (!live()) return;
   if (session.refusal) return showNoActivity(session.refusal);
-  await ask("activity").then((activity) => showActivity(activity, model, session), (error) => showNoActivity(explain(error)));
+  const filter = clientFilter();
+  const [activity, error] = await attempt(filter ? `activity?${new URLSearchParams({ clients: escaped(filter) })}` : "activity");
+  if (filter !== clientFilter()) return; // the answer is for an earlier filter
+  if (error) return showNoActivity(explain(error));
+  showActivity(activity, filter, model, session);
 }
 
 // The title of a hidden tab must not go on saying HEALTHY, and its figures are old when it is shown again.
@@ -108,6 +115,7 @@ function pauseIfHidden() {
   draw();
 }
 
+byId("filter").addEventListener("change", refreshActivity);
 document.addEventListener("visibilitychange", pauseIfHidden);
 document.addEventListener("click", ({ target }) => {
   const { node, key, db } = target.closest("[data-node], [data-db]")?.dataset ?? {};

@@ -2,7 +2,7 @@
 import { byId, html, show } from "./dom.js";
 import * as format from "./format.js";
 import { conditionOf, consoleOf, versionOf } from "./model.js";
-import { badge, foot, state, table } from "./parts.js";
+import { badge, detail, foot, state, table } from "./parts.js";
 
 // A longer table scrolls, so the nodes that need attention come first.
 const visibleRows = 6;
@@ -66,17 +66,16 @@ const causes = {
 };
 
 function stateDetails(node, figures, ring) {
-  const detail = (text) => text && html("div", { class: "muted small" }, text);
   return [
     detail(node.unwritable || (causes[node.sickness] ?? node.sickness)),
     !node.alive && detail(node.last_heard_ms_ago > 0 && `last heard ${format.seconds(node.last_heard_ms_ago / 1000)} ago`),
     detail(figures.waitMs > longWaitMs && `overloaded: ${format.plural(figures.waitingClients, "client waits", "clients wait")}`),
     detail(figures.hintBytes > 0 && `holds ${format.bytes(figures.hintBytes)} of hints`),
-    node.alive && progress(node, ring, detail),
+    node.alive && progress(node, ring),
   ];
 }
 
-function progress(node, ring, detail) {
+function progress(node, ring) {
   const [done, left] = [node.partitions_done ?? 0, node.partitions_left ?? 0];
   if (left === 0 || node.moves_epoch !== ring.epoch) return null;
   const text = `${ring.stage === "stable" ? "cleared" : "copied"} ${format.count(done)}/${format.count(done + left)}`;

@@ -16,8 +16,12 @@ export const icon = (tone) => svg("svg", { class: "icon", viewBox: "0 0 16 16", 
 export const state = (tone, text, more) => html("span", { class: ["state", tone, more] }, icon(tone), text);
 export const badge = (node) => html("span", { class: ["badge", node.colour], "aria-hidden": "true" }, node.number);
 export const note = (text, tone) => html("p", { class: ["note", tone] }, text);
-export const foot = (text) => text && html("p", { class: "foot" }, text);
+export const foot = (...sentences) => sentences.some(Boolean) && html("p", { class: "foot" }, sentences.filter(Boolean).join(" "));
+export const detail = (text) => text && html("div", { class: "muted small" }, text);
 export const fact = (name, value) => html("div", {}, html("dt", {}, name), html("dd", {}, value));
+
+// clipped shows two lines of a text, unless "Full text" is checked in its card.
+export const clipped = (text, content = text) => html("span", { class: "clip", title: text }, content);
 
 // swatch is a piece of a line, for a legend.
 export const swatch = (style) => svg("svg", { width: 24, height: 10, "aria-hidden": "true" }, svg("path", { class: style, d: "M1 5h22" }));

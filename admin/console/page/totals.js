@@ -1,7 +1,7 @@
 // The figures of the whole cluster, above the ring.
 import { byId, html, show } from "./dom.js";
 import * as format from "./format.js";
-import { over, percentile, sum, valuesOf } from "./history.js";
+import { over, percentile, sum, valuesOf, withoutRates } from "./history.js";
 import { fact, foot, state } from "./parts.js";
 
 // As in the alert RondoBackupTooOld.
@@ -20,11 +20,20 @@ export function showTotals(model, { latest }) {
     fact("Keys", keys(model, latest)),
     fact("Requests/s", format.rate(total("requests"))),
     fact("Errors/s", warnIf(total("errors") > Math.max(1, total("requests") / 100), format.rate(total("errors")))),
-    fact("Latency, p99", format.micros(percentile([...latest.nodes.values()], 0.99))),
+    fact("Latency, p99", latency(percentile([...latest.nodes.values()], 0.99))),
     fact("Clients", format.count(total("clients"))),
     fact("Disk used", [format.bytes(total("disk")), remark(missing.length > 0 && `on ${members.length - missing.length} of ${members.length} nodes`)]),
     fact("Last backup", lastBackup([...latest.nodes.values()])));
-  show(byId("totals-note"), foot(missing.length > 0 && `No figures from ${format.names(missing, "and")}. The totals cover only the other nodes.`));
+  const unrated = withoutRates(members, latest);
+  show(byId("totals-note"), foot(
+    missing.length > 0 && `No figures from ${format.names(missing, "and")}. The totals cover only the other nodes.`,
+    unrated.length > 0 && `No rates from ${format.names(unrated, "and")} yet. Requests, errors and latency cover only the other nodes.`));
+}
+
+function latency(time) {
+  if (!time) return "–";
+  const range = time.upper < Infinity ? `${format.micros(time.lower)} to ${format.micros(time.upper)}` : `over ${format.micros(time.lower)}`;
+  return [format.aboutMicros(time.estimate), remark(range)];
 }
 
 // keys derives the cluster's keys from the nodes' copies. DBSIZE would make busy nodes compare slots and settle deferred writes.

@@ -4,6 +4,7 @@ import { chromium } from "playwright-core";
 import { pretend } from "./large.js";
 
 const [executablePath, screenshots] = process.argv.slice(2);
+const timeoutMs = 60_000;
 const desk = { width: 1360, height: 900 };
 const phone = { width: 360, height: 740 };
 
@@ -21,7 +22,7 @@ const settle = () => page.evaluate(() => new Promise((done) => requestAnimationF
 async function newPage(url) {
   await page?.context().close();
   page = await (await browser.newContext({ viewport: desk, ignoreHTTPSErrors: true })).newPage();
-  page.setDefaultTimeout(60_000);
+  page.setDefaultTimeout(timeoutMs);
   // Without screenshots, the page's pauses are short, so that the test ends soon.
   if (!screenshots) await page.addInitScript(() => {
     const wait = setTimeout;
@@ -46,6 +47,8 @@ const steps = {
   },
   fill: (selector, text) => page.fill(selector, text),
   press: (selector, key) => page.press(selector, key),
+  click: (selector) => page.click(selector),
+  hover: (selector) => page.hover(selector),
   count: (selector) => page.locator(selector).count(),
   evaluate: (code) => page.evaluate(code),
   // see waits for a visible element that contains a text.
@@ -54,6 +57,12 @@ const steps = {
       await page.locator(selector).filter({ hasText: text || undefined, visible: true }).first().waitFor();
     } catch (error) {
       throw new Error(`${error.message}\nThe page says:\n${await page.innerText("body")}\n${problems.join("\n")}`);
+    }
+  },
+  // until does not use waitForFunction, which needs eval: the page forbids that.
+  async until(code) {
+    for (const end = Date.now() + timeoutMs; !(await page.evaluate(code)); await page.waitForTimeout(100)) {
+      if (Date.now() > end) throw new Error(`still false. The page says:\n${await page.innerText("body")}`);
     }
   },
   // inView reports whether an element is wholly in the window, at the top and in the middle of the page.

@@ -50,7 +50,7 @@ function stats(size) {
   return () => {
     round++;
     const nodes = Array.from({ length: size }, (_, i) => ({
-      id: idOf(i), incarnation: 1, uptime_seconds: 9e4 + 2 * round, commands: round * (9000 + 70 * i), errors: 0, cpu_seconds: round / 2,
+      id: idOf(i), incarnation: 1, counted_from_seconds: 0, uptime_seconds: 9e4 + 2 * round, commands: round * (9000 + 70 * i), errors: 0, cpu_seconds: round / 2,
       latency: { limits_ns: [1e5, 1e6, 1e7], counts: [80 * round, 19 * round, 2 * round] }, keys: 2e7, clients: 40,
       memory_bytes: 3e9 + 2e7 * i, memory_limit_bytes: 2 ** 33, disk_bytes: 9e10 + 1e9 * i, disk_free_bytes: 4e11,
       time_ms: 9e7, backup: { success_ms: 9e7 - 3 * 3600_000, failed: i === 1 },
