@@ -51,7 +51,8 @@ func TestMergeIgnoresOrderAndRepetition(t *testing.T) {
 }
 
 func accepts(u *acl.User, password string) bool {
-	return u != nil && !u.Off && (u.NoPass || u.HasPassword(password))
+	on := u != nil && !u.Off
+	return on && (u.NoPass || u.HasPassword(password))
 }
 
 func TestMergeOpensNothingAndLocksNoUserOut(t *testing.T) {
