@@ -127,6 +127,19 @@ func TestMigrateKeepsTheKeyUnlessStoredAsItIs(t *testing.T) {
 	other.Want(":2", "SCARD", "k")
 }
 
+func TestMigrateKeepsAKeyWithSiblings(t *testing.T) {
+	for _, from := range []*servertest.Server{servertest.NewServer(t), newClusterOnSockets(t, 4, 2).Servers[0]} {
+		to := servertest.NewServer(t)
+		source, target := from.DialForward(), to.DialForward()
+		source.Want("OK", "SET", "cart:1", "eggs", "CTX", "")
+		source.Want("OK", "SET", "cart:1", "bread", "CTX", "")
+		source.Want("OK", "SET", "cart:2", "milk", "CTX", "")
+		source.WantPrefix("-SIBLINGS ", migrateTo(to.ForwardAddr, "", "KEYS", "cart:1", "cart:2")...)
+		source.Want(`["bread" "eggs"]`, "EVAL_RO", "return redis.call('GETCTX', KEYS[1])[2]", "1", "cart:1")
+		target.Want(`["cart:2"]`, "KEYS", "*")
+	}
+}
+
 func TestMigrateIsRefusedWithinMultiAndScripts(t *testing.T) {
 	r := servertest.NewServer(t)
 	c := r.DialForward()

@@ -53,9 +53,7 @@ func (m *merge) run() (k Key, err error) {
 	}
 	k.Type, k.ExpireAt = s.Type(), s.ExpireAt()
 	if k.Type == object.TypeString {
-		text, _ := s.Text()
-		k.String = text.Slice()
-		k.Siblings = len(s.Conflicting())
+		k.String, k.Lacking = s.SingleValue()
 	}
 	return k, nil
 }

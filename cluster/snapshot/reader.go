@@ -32,7 +32,7 @@ type Key struct {
 	Type     object.Type // TypeNone: the key is dead, or not wanted
 	ExpireAt int64       // 0: never
 	String   []byte
-	Siblings int // how many values a string has, if that is more than one
+	Lacking  int // older siblings that String does not stand for
 }
 
 // Reader reads the keys of a snapshot in the order of their slots. One goroutine uses it.

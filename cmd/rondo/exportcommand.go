@@ -43,7 +43,7 @@ The file is a snapshot of one moment, and clients may go on writing. With a --le
 With --backup or --at, no node needs to run, and --prefix and --db can select keys.
 
 The file loads in Redis 7.0, Redis 8 and Valkey 9, unless hash fields have TTLs or a stream has a value of exactly 16,378 bytes.
-JSON documents need a server with the JSON module, and Bloom filters need Rondo.
+JSON documents need a server with the JSON module, and Bloom filters need Rondo. A key with siblings stops the export.
 The summary at the end names the servers that can load the file. Use --for to choose the server.`,
 		Example: `  rondo export dump.rdb
   rondo export --from rediss://db1:6379 --for valkey9 - | zstd > dump.rdb.zst
@@ -62,6 +62,7 @@ The summary at the end names the servers that can load the file. Use --for to ch
 	flags.BoolVar(&f.options.Format.SkipFilters, "skip-filters", false, "leave out the Bloom filters, which only Rondo can load, and list them")
 	flags.BoolVar(&f.options.Format.SkipDocuments, "skip-json", false, "leave out the JSON documents, which need a server with the JSON module, and list them")
 	flags.BoolVar(&f.options.Format.DropFieldExpiry, "drop-field-ttls", false, "write hash fields without their TTLs, which Redis 7.0 cannot store")
+	flags.BoolVar(&f.options.Format.DropSiblings, "drop-siblings", false, "write only the newest value of each key that has siblings, and list these keys")
 	flags.StringVar(&f.options.Level, "level", "", "consistency level of the reads (default: the user's or the server's)")
 	flags.BoolVar(&f.file.Replace, "force", false, "replace FILE if it exists, and keep its owner and mode")
 	flags.Func("mode", "permissions of FILE as an `octal` number, such as 644 (default: 600 for a new file)", f.parseMode)
@@ -91,7 +92,7 @@ func (f *exportFlags) check(flags *pflag.FlagSet) (err error) {
 	}
 	flags.Visit(func(flag *pflag.Flag) {
 		switch flag.Name {
-		case "from", "for", "drop-field-ttls", "skip-filters", "skip-json", "force", "mode", "help":
+		case "from", "for", "drop-field-ttls", "drop-siblings", "skip-filters", "skip-json", "force", "mode", "help":
 		case "level", "password", "cacert", "cert", "key", "insecure":
 			if ofBackup {
 				err = fmt.Errorf("--%s is for a running node, and does not work with --backup or --at", flag.Name)

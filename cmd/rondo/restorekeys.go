@@ -148,7 +148,7 @@ func (r *keyRestore) report(done bulkload.Counts) error {
 
 func (r *keyRestore) load(ctx context.Context, b *extract.Backup, target *endpoint.Server, progress *cli.ProgressLine) (bulkload.Counts, error) {
 	write := func(ctx context.Context, out io.Writer) error {
-		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRondo})
+		_, err := b.WriteRDB(ctx, out, rdb.Format{Target: rdb.TargetRondo, DropSiblings: true}) // the loader asks b for the siblings
 		return err
 	}
 	var printing sync.Mutex

@@ -141,3 +141,17 @@ func TestPlainValueCountsTowardsTheSiblingLimit(t *testing.T) {
 		t.Errorf("a value may be added to %d", len(k.LiveSiblings()))
 	}
 }
+
+// A sibling from the other side of a split can be older than all that the key has.
+func TestLateSiblingChangesTheVersion(t *testing.T) {
+	for _, rules := range [][2]bool{{true, true}, {true, false}, {false, true}} {
+		k, other := KeyState{KeepsSiblings: rules[0]}, KeyState{KeepsSiblings: rules[1]}
+		apply(&k, 20, 1, func(m *Mutation) { m.Set(0, []byte("new"), 0) })
+		apply(&other, 10, 2, func(m *Mutation) { m.Set(0, []byte("late"), 0) })
+		watched, values := k.Version(), siblingValues(&k)
+		mergeAt(t, 40, &k, &other)
+		if now := siblingValues(&k); (now == values) != (k.Version() == watched) {
+			t.Errorf("rules %v: %q became %q, and the version %v became %v", rules, values, now, watched, k.Version())
+		}
+	}
+}

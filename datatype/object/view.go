@@ -2,6 +2,7 @@ package object
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -319,7 +320,10 @@ func (k *KeyState) NewestFirst() []Sibling {
 		return []Sibling{{Bytes: t.Bytes}}
 	}
 	live := k.LiveSiblings()
-	slices.SortStableFunc(live, func(a, b Sibling) int { return b.Stamp.Compare(a.Stamp) })
+	slices.SortStableFunc(live, func(a, b Sibling) int {
+		// A plain value has seq 0, and wins a tie, as in Text.
+		return cmp.Or(b.Stamp.Compare(a.Stamp), cmp.Compare(min(a.Dot.Seq, 1), min(b.Dot.Seq, 1)))
+	})
 	return live
 }
 
@@ -430,7 +434,7 @@ func (k *KeyState) ExpiresEver() bool {
 
 // Version returns what WATCH compares: the latest stamp of the key or of its database; zero for a key that does not
 // exist, so that expiring is a change too and clearing what was not there is none. Where fields expire their number is part of it: it is no
-// stamp then that anybody has issued.
+// stamp then that anybody has issued. The stamps of all siblings count too, because a sibling can arrive late, with an old stamp.
 func (k *KeyState) Version() Stamp {
 	if !k.Exists() {
 		return Stamp{}
@@ -444,6 +448,9 @@ func (k *KeyState) Version() Stamp {
 		if s := &k.Row.Summaries[i]; s.Expires != 0 {
 			v.Inc += Incarnation(s.Count)
 		}
+	}
+	for _, sibling := range k.Conflicting() {
+		v.Inc += 1 + Incarnation(sibling.Stamp.HLC)
 	}
 	return v
 }

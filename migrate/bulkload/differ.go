@@ -87,6 +87,8 @@ func sameExpiry(expiresAt int64, reply *redis.Cmd) bool {
 func (l *Loader) judge(key name, expiresAt int64, same bool, err error) {
 	switch {
 	case expiresAt != 0 && expiresAt <= time.Now().UnixMilli(): // there is nothing to load any more
+	case endpoint.Code(err) == endpoint.SiblingsCode:
+		l.differs(key, "exists with several values")
 	case err != nil && !errors.Is(err, redis.Nil) && endpoint.Code(err) != "WRONGTYPE":
 		l.differs(key, "exists, and cannot be compared: "+err.Error())
 	case err != nil || !same:

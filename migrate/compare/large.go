@@ -156,7 +156,10 @@ func (l *large) value(kind string) string {
 		x, y := l.both(fetch.On("GET", l.key))
 		return diffBytes(0, []byte(fetch.Text(x)), []byte(fetch.Text(y)))
 	case kind == "string":
-		return l.string()
+		if found := l.string(); found != "" {
+			return found
+		}
+		return l.siblings()
 	case kind == "stream": // an old stream's XLEN can be wrong
 		return l.stream()
 	case l.lengths[0] != l.lengths[1]:

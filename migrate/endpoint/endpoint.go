@@ -255,6 +255,9 @@ func Transient(err error) bool {
 	return false
 }
 
+// SiblingsCode is the Code with which Rondo refuses to DUMP a key that has several values.
+const SiblingsCode = "SIBLINGS"
+
 // Refused reports whether err is an error reply that the server would give again.
 func Refused(err error) bool { return Code(err) != "" && !Transient(err) }
 

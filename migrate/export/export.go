@@ -95,6 +95,9 @@ func (n node) request(from endpoint.Endpoint, o Options) (mark []byte, err error
 	if o.Format.SkipDocuments {
 		options = append(options, served.OptionSkipJSON, "1")
 	}
+	if o.Format.DropSiblings {
+		options = append(options, served.OptionDropSiblings, "1")
+	}
 	if commands = append(commands, options); o.Level != "" {
 		commands = append(commands, []string{"CONSISTENCY", o.Level})
 	}

@@ -58,7 +58,6 @@ func (s *source) Read(reads []export.Read) {
 		r := &read{op: reads[i].Op}
 		err := s.run(r)
 		reads[i].Reply, reads[i].Err = []byte(r.reply.Str), final(err)
-		reads[i].Siblings = len(r.siblings)
 	}
 }
 
@@ -93,7 +92,14 @@ func (r *read) Reads() object.ReadSet { return r.set }
 func (r *read) Eval(in *object.Input, v *object.View, m *object.Mutation) {
 	r.reply = r.op.Eval(in, v, m)
 	r.siblings = nil
-	for _, value := range v.Keys[0].Conflicting() {
+	live := v.Keys[0].Conflicting()
+	if live == nil {
+		return
+	}
+	if _, lacking := v.Keys[0].SingleValue(); lacking == 0 { // the reply has the union of HyperLogLogs
+		return
+	}
+	for _, value := range live {
 		r.siblings = append(r.siblings, slices.Clone(value.Bytes))
 	}
 }

@@ -63,6 +63,9 @@ func Open(ctx context.Context, server *endpoint.Server) (*Server, error) {
 	return s, nil
 }
 
+// IsRondo reports whether the server is a Rondo.
+func (s *Server) IsRondo() bool { return s.server.Shards()[0].IsRondo() }
+
 // Now returns the time of the server's clock, in ms since the Unix epoch.
 func (s *Server) Now() int64 { return time.Now().Add(s.ahead).UnixMilli() }
 

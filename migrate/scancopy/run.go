@@ -227,6 +227,9 @@ func (c *copier) dump(ctx context.Context, db int, keys []string) ([]fetch.Key, 
 		if k.NoDump == nil {
 			continue
 		}
+		if endpoint.Code(k.NoDump) == endpoint.SiblingsCode {
+			return nil, fmt.Errorf("key %.200q in database %d: %w\nthen import again, or leave the key out with --exclude-prefix", keys[i], db, k.NoDump)
+		}
 		kinds, err := c.from.Types(ctx, db, keys[i:i+1])
 		switch {
 		case err != nil:

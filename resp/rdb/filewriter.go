@@ -74,6 +74,8 @@ type Format struct {
 	SkipFilters bool
 	// SkipDocuments does the same for each JSON document.
 	SkipDocuments bool
+	// DropSiblings writes the newest of a string's values, and a note in place of the older values.
+	DropSiblings bool
 }
 
 // Key is what a file holds of a key beside its value.

@@ -14,7 +14,7 @@ import (
 // Export reads a key for an RDB file: a string, or some runs of the elements of a collection. No client can send it. Its reply is a bulk
 // string, so that it can run on another node:
 //
-//	page = type u8 | expiry | the string, to the end
+//	page = type u8 | expiry | lacking | the string, to the end
 //	     = type u8 | expiry | born u64 | latest u64 | count | size | (next | rows)...     one pair for each run; both are bytes
 //	row  = sub | value | expiry                                                           sub and value are bytes
 //
@@ -29,6 +29,7 @@ type Page struct {
 	Type     object.Type
 	ExpireAt int64
 	String   []byte
+	Lacking  int // older siblings that String does not stand for
 
 	// No element of the collection was written before Born, or after Latest. So the collection was replaced between two pages if the
 	// second was born after the latest write of the first.
@@ -69,13 +70,13 @@ func (o *Export) Eval(_ *object.Input, v *object.View, _ *object.Mutation) resp.
 	k := &v.Keys[0]
 	t := k.Type()
 	var value []byte
+	var lacking int
 	if t == object.TypeString {
-		text, _ := k.Text()
-		value = text.Slice()
+		value, lacking = k.SingleValue()
 	}
-	page := binary.AppendUvarint(append(object.Room(1+binary.MaxVarintLen64+len(value)), byte(t)), uint64(k.ExpireAt()))
+	page := binary.AppendUvarint(append(object.Room(1+2*binary.MaxVarintLen64+len(value)), byte(t)), uint64(k.ExpireAt()))
 	if t.Kind() == 0 {
-		return resp.Bulk(append(page, value...))
+		return resp.Bulk(append(binary.AppendUvarint(page, uint64(lacking)), value...))
 	}
 	var oldest object.HLC
 	var count, size int64
@@ -143,6 +144,7 @@ func (o *Export) Page(reply []byte) (p Page, ok bool) {
 	r := codec.NewReader(reply, errMalformed)
 	p.Type, p.ExpireAt = object.Type(r.Uint8()), int64(r.Uvarint(math.MaxInt64))
 	if p.Type.Kind() == 0 {
+		p.Lacking = int(r.Uvarint(math.MaxInt32))
 		p.String = r.Rest()
 		return p, r.Err() == nil && p.Type < object.TypeCount
 	}

@@ -31,8 +31,6 @@ type Read struct {
 	Op    *command.Export
 	Reply []byte
 	Err   error
-	// Siblings is how many values a string has, if that is more than one. The reply lacks this, so only a Source with the rows can set it.
-	Siblings int
 }
 
 // FinalError marks an error of a Source that another try would meet too.
@@ -210,6 +208,9 @@ func explain(err error) string { return withAdvice(err).Error() }
 func withAdvice(err error) error {
 	if errors.Is(err, rdb.ErrFilter) {
 		return fmt.Errorf("%w; add --skip-filters to leave the filters out, and to get a list of them", err)
+	}
+	if errors.Is(err, rdb.ErrSiblings) {
+		return fmt.Errorf("%w; merge the siblings, or use rondo export with --drop-siblings to keep only the newest values, and to list the keys", err)
 	}
 	if errors.Is(err, rdb.ErrFieldExpiry) {
 		return fmt.Errorf("%w; use rondo export with --for redis8, --for valkey9 or --drop-field-ttls", err)

@@ -148,6 +148,22 @@ func TestAKeyThatGrowsFasterThanItIsRead(t *testing.T) {
 	}
 }
 
+func TestSiblingsAreDroppedOnlyOnRequest(t *testing.T) {
+	s := newStore(t)
+	s.change("cart", func(m *object.Mutation) {
+		m.PutSibling(0, nil, true, []byte("eggs"))
+		m.PutSibling(0, nil, true, []byte("bread"))
+	})
+	if _, _, err := s.export(t.TempDir()); !errors.Is(err, rdb.ErrSiblings) {
+		t.Errorf("by default: %v", err)
+	}
+	var file bytes.Buffer
+	_, err := WriteFile(rdb.Format{DropSiblings: true}, Options{Source: s, Client: &file})
+	if err != nil || !bytes.Contains(file.Bytes(), []byte(`older siblings (1) of the key "cart"`)) {
+		t.Errorf("%q, %v", file.Bytes(), err)
+	}
+}
+
 func TestAReplacedKeyIsNotMixed(t *testing.T) {
 	s := newStore(t)
 	s.setFields("h", 0, 3500, []byte("first"))

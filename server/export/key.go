@@ -63,9 +63,6 @@ func (k key) write(listed object.Type, first *Read) error {
 	head, err := pageOf(first)
 	known := err == nil && head.Type == listed
 	if known && complete(&head) {
-		if err := k.noteSiblings(first.Siblings); err != nil {
-			return err
-		}
 		return k.writeWhole(&head)
 	}
 	scale := 1
@@ -168,20 +165,17 @@ func (k key) gather(head *command.Page, run object.Run, scale int) error {
 	return err
 }
 
-// noteSiblings names a string with several values in the file, which can hold only one value.
-func (k key) noteSiblings(values int) error {
-	if values == 0 {
-		return nil
-	}
-	return k.out.file.NoteSiblings(rdb.Key{DB: int(k.ref.DB), Name: k.ref.Name}, values)
-}
-
 // writeWhole writes a key of which one page has everything.
 func (k key) writeWhole(p *command.Page) error {
 	switch p.Type {
 	case object.TypeNone:
 		return nil
 	case object.TypeString:
+		if p.Lacking > 0 {
+			if err := k.out.file.DropSiblings(k.fileKey(p), p.Lacking); err != nil {
+				return err
+			}
+		}
 		return k.out.file.String(k.fileKey(p), p.String)
 	}
 	k.spool.reset()

@@ -9,10 +9,11 @@ import (
 
 // Options of REPLCONF that only Rondo has.
 const (
-	OptionTarget      = "rondo-target"          // the name of an rdb.Target
-	OptionDropTTLs    = "rondo-drop-field-ttls" // 0 or 1
-	OptionSkipFilters = "rondo-skip-filters"    // 0 or 1
-	OptionSkipJSON    = "rondo-skip-json"       // 0 or 1
+	OptionTarget       = "rondo-target"          // the name of an rdb.Target
+	OptionDropTTLs     = "rondo-drop-field-ttls" // 0 or 1
+	OptionSkipFilters  = "rondo-skip-filters"    // 0 or 1
+	OptionSkipJSON     = "rondo-skip-json"       // 0 or 1
+	OptionDropSiblings = "rondo-drop-siblings"   // 0 or 1
 )
 
 // WhyNoReplica is why a replica is refused.
@@ -50,6 +51,8 @@ func (r *Request) Configure(args [][]byte) resp.Value {
 			bad = parseSwitch(&r.format.SkipFilters, value)
 		case OptionSkipJSON:
 			bad = parseSwitch(&r.format.SkipDocuments, value)
+		case OptionDropSiblings:
+			bad = parseSwitch(&r.format.DropSiblings, value)
 		case OptionTarget:
 			target, ok := rdb.ParseTarget(resp.Lower(value))
 			if !ok {

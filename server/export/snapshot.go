@@ -82,12 +82,9 @@ func (v *snapshotVisitor) Element(sub, value []byte, expireAt int64) error {
 
 // write writes the key whose elements are in the spool.
 func (v *snapshotVisitor) write(found *snapshot.Key) error {
-	k, head := key{export: v.export, ref: found.Ref}, command.Page{Type: found.Type, ExpireAt: found.ExpireAt, String: found.String}
+	k, head := key{export: v.export, ref: found.Ref}, command.Page{Type: found.Type, ExpireAt: found.ExpireAt, String: found.String, Lacking: found.Lacking}
 	first, end := command.Kinds(found.Type)
 	if first == 0 {
-		if err := k.noteSiblings(found.Siblings); err != nil {
-			return err
-		}
 		return k.writeWhole(&head)
 	}
 	parts := make([]command.Section, end-first)

@@ -109,8 +109,12 @@ func TestSiblingsOfABackup(t *testing.T) {
 		t.Errorf("the restored cart: %v, %v", reply, err)
 	}
 	const notice = `left out the older siblings (1) of the key "cart:7" of database 2`
-	rondo(t, 0, notice, "export", "--backup", dir, newFile(t))
-	rondo(t, 0, notice, "export", "--from", addr, newFile(t))
+	for _, from := range [][]string{{"--backup", dir}, {"--from", addr}} {
+		notExported(t, `key "cart:7" of database 2: it has siblings`, from...)
+		rondo(t, 0, notice, "export", from[0], from[1], "--drop-siblings", newFile(t))
+	}
+	other := harness.StartRondo(t, harness.Options{}).Forward
+	rondo(t, 1, "SIBLINGS the key has several values", "import", "redis://"+addr, "--to", other, "--state", t.TempDir())
 }
 
 // TestKeysOfClusterBackup reads backups in which no member has all keys.

@@ -28,15 +28,6 @@ func sketchesOf(k *object.KeyState) ([]hll.Value, resp.Error) {
 	return values, ""
 }
 
-// hasSeveralSketches reports whether the value that GET shows may lack elements that PFCOUNT counts.
-func hasSeveralSketches(k *object.KeyState) bool {
-	if k.Row.Siblings == nil {
-		return false
-	}
-	values, _ := sketchesOf(k)
-	return len(values) > 1
-}
-
 func mergeSketches(union *hll.Sketch, values []hll.Value) resp.Error {
 	for _, v := range values {
 		if union.Merge(v) != nil {

@@ -23,7 +23,9 @@ func evalDump(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Val
 		return resp.Nil()
 	}
 	v, size, err := exportValue(in, k)
-	if err != nil {
+	if errors.Is(err, errSiblings) {
+		return errSiblings.Value()
+	} else if err != nil {
 		return resp.Errf("ERR %v", err)
 	}
 	if !m.Fits(size) {
@@ -35,8 +37,11 @@ func evalDump(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Val
 // exportValue returns what a key shows, and about how many bytes its payload has. REQUIRES: all elements are in the view.
 func exportValue(in *object.Input, k *object.KeyState) (v *rdb.Value, size int, err error) {
 	if k.Type() == object.TypeString {
-		text, _ := k.Text()
-		v = &rdb.Value{Type: rdb.TypeString, String: text.Slice()}
+		value, lacking := k.SingleValue()
+		if lacking > 0 {
+			return nil, 0, errSiblings
+		}
+		v = &rdb.Value{Type: rdb.TypeString, String: value}
 		return v, command.PayloadFraming + len(v.String), nil
 	}
 	c := typeOf(k.Type()).Payload()

@@ -15,6 +15,7 @@ import (
 const (
 	errNoSiblings resp.Error = "ERR this key does not keep siblings; give its prefix the rule 'conflict: siblings' in the setting keyspaces, on all nodes"
 	errIncrement  resp.Error = "ERR increments are not allowed on a key that keeps siblings; use GETCTX and SET with CTX, or keep the counter under a prefix without 'conflict: siblings'"
+	errSiblings   resp.Error = "SIBLINGS the key has several values, and a payload holds only one; read them with GETCTX, merge them, and write the result with SET and CTX"
 	errTooMany    resp.Error = "TOOMANYSIBLINGS the key already has 64 or more values; read them with GETCTX, merge them, and write the result with SET and CTX"
 )
 

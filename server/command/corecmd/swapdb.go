@@ -119,9 +119,9 @@ func swapPairs(in *object.Input, v *object.View, m *object.Mutation) resp.Value 
 	return resp.OK()
 }
 
-// replaceValue makes key to, whose state is old, what from shows.
+// replaceValue makes key to, whose state is old, what from shows. Siblings go along, even to a key without their rule.
 func replaceValue(in *object.Input, m *object.Mutation, to int, old, from *object.KeyState) {
-	if old.KeepsSiblings && from.Type() == object.TypeString || hasSeveralSketches(from) {
+	if old.KeepsSiblings && from.Type() == object.TypeString || from.Conflicting() != nil {
 		copySiblings(m, to, from)
 	} else {
 		copyValue(in, m, to, from)

@@ -180,14 +180,19 @@ func moveSiblings(c *servertest.Client) {
 	addSiblings(c, otherCart, "old", "older")
 	c.Want(":1", "EXPIREAT", cart, "99999999999")
 	c.Want(":1", "COPY", cart, noCart)
-	siblingsOf(c, noCart, `["c"]`)
+	siblingsOf(c, noCart, `["c" "b" "a"]`)
+	c.Want(`"c"`, "GET", noCart)
+	c.WantPrefix("-SIBLINGS ", "DUMP", cart)
+	c.WantPrefix("-SIBLINGS ", "EVAL", "return redis.call('DUMP', KEYS[1])", "1", noCart)
 	c.Want("OK", "RENAME", cart, otherCart)
 	siblingsOf(c, cart, "[]")
 	c.Want(`"c"`, "GET", otherCart)
 	c.Want(":99999999999", "EXPIRETIME", otherCart)
 	c.Want(":3", "DELCTX", otherCart, siblingsOf(c, otherCart, `["c" "b" "a"]`))
 	c.Want(":1", "COPY", noCart, cart)
-	siblingsOf(c, cart, `["c"]`)
+	siblingsOf(c, cart, `["c" "b" "a"]`)
+	c.Want("OK", "SET", noCart, "d")
+	siblingsOf(c, noCart, `["d"]`)
 }
 
 // Writes of one key that arrive together run as one operation.
@@ -434,6 +439,8 @@ func TestHyperLogLogAfterSplit(t *testing.T) {
 		for _, key := range []string{"{k}read", "cart:{k}"} {
 			right.Want(all, "PFCOUNT", key)
 			left.Want(all, "PFCOUNT", key, "{k}none")
+			left.Want("OK", "RESTORE", "{k}restored", "0", left.Do("DUMP", key).Str, "REPLACE")
+			left.Want(all, "PFCOUNT", "{k}restored")
 			if n := values(key); n != 2 {
 				t.Errorf("%s has %d values, so there was no conflict", key, n)
 			}
