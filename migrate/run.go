@@ -81,10 +81,9 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (repor
 		return nil, err
 	}
 	mode := conf.ImportExclusive
-	if o.Merge { // the ledger must see every key that was written
-		strict := target.Endpoint
-		strict.Level, mode = "QUORUM", conf.ImportMerge
-		target, err = endpoint.Open(ctx, strict)
+	if o.Merge {
+		mode = conf.ImportMerge
+		target, err = openForMerge(ctx, target)
 		if err != nil {
 			return nil, err
 		}
@@ -119,6 +118,13 @@ func Run(ctx context.Context, source, target *endpoint.Server, o Options) (repor
 	return report, im.conclude(ctx, report, eviction)
 }
 
+// openForMerge connects to the target again, at a level at which the ledger sees every key that was written. The caller closes the result.
+func openForMerge(ctx context.Context, target *endpoint.Server) (*endpoint.Server, error) {
+	strict := target.Endpoint
+	strict.Level = "QUORUM"
+	return endpoint.Open(ctx, strict)
+}
+
 // copyAndList is copy, and keeps the list of skipped keys.
 func (im *importer) copyAndList(ctx context.Context, source *endpoint.Server) (*compare.Report, error) {
 	if !im.SkipUnsupported {
@@ -150,13 +156,10 @@ func (im *importer) clear(ctx context.Context, slots endpoint.SlotRanges, db int
 	if im.ledger == nil {
 		return follow.Clear(ctx, im.target.Shards()[0], slots, db)
 	}
-	numbers, err := im.ledger.Databases()
-	for _, number := range numbers {
-		if err == nil && (db == number || db == follow.AllDatabases) {
-			err = im.ledger.Clear(ctx, number, slots)
-		}
+	if db == follow.AllDatabases {
+		return im.ledger.ClearAll(ctx, slots)
 	}
-	return err
+	return im.ledger.Clear(ctx, db, slots)
 }
 
 // copy replicates the source if it can, and scans it otherwise.

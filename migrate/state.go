@@ -89,6 +89,13 @@ func (s *state) close() error { return s.lock.Unlock() }
 func (s *state) path() string { return filepath.Join(s.dir, "import.json") }
 func (s *state) save() error  { return disk.WriteJSON(s.path(), s.plan) }
 
+// remove deletes the files of a merge of files, and the directory unless it has other files.
+func (s *state) remove() error {
+	err := errors.Join(os.RemoveAll(s.ledgerDir()), os.RemoveAll(s.path()), os.RemoveAll(s.lock.Path()))
+	_ = os.Remove(s.dir) // the user may have named a directory that is in use
+	return err
+}
+
 func (s *state) ledgerDir() string   { return filepath.Join(s.dir, "ledger") }
 func (s *state) skippedPath() string { return filepath.Join(s.dir, "skipped.txt") }
 

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -31,7 +34,8 @@ writing, press Ctrl-C. The import then catches up and compares both sides. After
 If the source forbids replication, the import copies with SCAN and DUMP and does not follow.
 After a complete import, the same command is refused unless you add --overwrite or --flush.
 
---merge keeps the target's keys, so several servers can move into one cluster. Give it to each import that runs at the same time.
+--merge keeps the target's keys, so several servers or files can move into one cluster. The import stops at a key that the
+target already has. Give the flag to each import that runs at the same time.
 --to-redis is the way back: it copies a Rondo into a running Redis with SCAN, and a second run with --overwrite copies the changes.
 
 A file may be an RDB file, an AOF, an appendonlydir or Redis's data directory, also compressed. - is standard input.
@@ -69,14 +73,14 @@ func newImport(p cli.Process) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&c.to, "to", "redis://127.0.0.1:6379", "URL of any Rondo node, or with --to-redis of a Redis")
 	flags.BoolVar(&c.live.Flush, "flush", false, "delete all keys of the target first, unless an incomplete import can resume; with --merge, only the keys of this import")
-	flags.StringVar(&c.live.StateDir, "state", "", "directory for the snapshot and the position (default ./rondo-import-HOST-PORT)")
+	flags.StringVar(&c.live.StateDir, "state", "", "directory for the snapshot, the position, and the names of merged keys (default ./rondo-import-SOURCE)")
 	flags.BoolVar(&c.live.Once, "once", false, "end as soon as the target has caught up")
 	conf.DurationVar(flags, &c.live.UntilIdle, "until-idle", 0, "end when the source has had no writes for so long, such as 30s; deletions do not count")
 	flags.BoolVar(&c.live.Scan, "scan", false, "copy with SCAN and DUMP, even if the source allows replication")
 	flags.BoolVar(&c.live.NoCompare, "no-compare", false, "end without comparing both sides")
 	flags.BoolVar(&c.live.Overwrite, "overwrite", false, "go on with an import that was complete; its comparison undoes what clients have written to the target since")
 	flags.BoolVar(&c.live.AllowEviction, "allow-eviction", false, "succeed although the target evicts keys because of maxmemory; nothing is compared")
-	flags.BoolVar(&c.live.Merge, "merge", false, "keep the target's other keys; a key that both sides have stops the import of a server, and a file replaces it")
+	flags.BoolVar(&c.live.Merge, "merge", false, "keep the target's other keys; a key that both sides have stops the import")
 	flags.BoolVar(&c.live.SkipUnsupported, "skip-unsupported", false, "leave out the keys whose types the target lacks, and list them")
 	flags.BoolVar(&c.live.ToRedis, "to-redis", false, "copy from Rondo into a running Redis or Valkey")
 	flags.BoolVar(&c.truncated, "allow-truncated", false, "accept an AOF whose last command is cut off")
@@ -88,7 +92,7 @@ func newImport(p cli.Process) *cobra.Command {
 
 func (c *importCommand) run(cmd *cobra.Command, source string) error {
 	live := endpoint.IsURL(source)
-	wrong, kind := []string{"state", "once", "until-idle", "scan", "no-compare", "overwrite", "to-redis"}, "a URL"
+	wrong, kind := []string{"once", "until-idle", "scan", "no-compare", "overwrite", "to-redis"}, "a URL"
 	if live {
 		wrong, kind = []string{"allow-truncated"}, "a file"
 	}
@@ -97,8 +101,8 @@ func (c *importCommand) run(cmd *cobra.Command, source string) error {
 			return fmt.Errorf("--%s needs %s as the source", name, kind)
 		}
 	}
-	if !live && c.live.Flush && c.live.Merge {
-		return errors.New("a file takes either --flush or --merge")
+	if !live && !c.live.Merge && c.live.StateDir != "" {
+		return errors.New("--state needs --merge, or a URL as the source")
 	}
 	outliveReaders()
 	target, err := c.target.open(cmd.Context(), c.p, c.to)
@@ -133,6 +137,17 @@ func defaultStateDir(source, target string, toRedis bool) string {
 	}
 	host, port, _ := net.SplitHostPort(addr)
 	return prefix + strings.ReplaceAll(host, ":", "_") + "-" + port
+}
+
+// fileStateDir names the directory after a file. The hash of the path keeps the files of several servers apart, which are all called dump.rdb.
+func fileStateDir(path string) string {
+	if path == "-" {
+		return "rondo-import-stdin"
+	}
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	return fmt.Sprintf("rondo-import-%s-%08x", filepath.Base(path), crc32.ChecksumIEEE([]byte(path)))
 }
 
 func (c *importCommand) fromServer(ctx context.Context, url string, target *endpoint.Server) error {
@@ -209,6 +224,7 @@ func (c *importCommand) fromFiles(ctx context.Context, path string, target *endp
 	o := migrate.FileOptions{
 		Options: replay.Options{Stdin: c.p.In, AllowTruncated: c.truncated, Note: c.progress.Say, Selection: c.live.Selection},
 		Flush:   c.live.Flush, Merge: c.live.Merge, AllowEviction: c.live.AllowEviction,
+		StateDir: cmp.Or(c.live.StateDir, fileStateDir(path)),
 	}
 	if c.live.SkipUnsupported {
 		o.Skip = printSkipped(c.progress)

@@ -73,20 +73,31 @@ func (l *Ledger) Databases() (numbers []int, err error) {
 
 // Claim claims the keys that the target lacks. It returns the keys that belong to somebody else.
 func (l *Ledger) Claim(ctx context.Context, db int, keys []string) (taken []string, err error) {
-	var unclaimed []string
-	for _, key := range keys {
-		has, err := l.Has(db, key)
-		if err != nil {
-			return nil, err
-		} else if !has {
-			unclaimed = append(unclaimed, key)
-		}
-	}
-	taken, free, err := l.ask(ctx, db, "EXISTS", unclaimed)
+	taken, free, err := l.divide(ctx, db, keys)
 	if err != nil {
 		return nil, err
 	}
 	return taken, l.record(db, free, true)
+}
+
+// Taken returns the keys that belong to somebody else, and claims nothing.
+func (l *Ledger) Taken(ctx context.Context, db int, keys []string) ([]string, error) {
+	taken, _, err := l.divide(ctx, db, keys)
+	return taken, err
+}
+
+// divide divides the unclaimed keys by whether the target has them.
+func (l *Ledger) divide(ctx context.Context, db int, keys []string) (taken, free []string, err error) {
+	var unclaimed []string
+	for _, key := range keys {
+		has, err := l.Has(db, key)
+		if err != nil {
+			return nil, nil, err
+		} else if !has {
+			unclaimed = append(unclaimed, key)
+		}
+	}
+	return l.ask(ctx, db, "EXISTS", unclaimed)
 }
 
 // Release gives up those of the keys that the target lacks.
@@ -98,6 +109,17 @@ func (l *Ledger) Release(ctx context.Context, db int, keys []string) error {
 		return err
 	}
 	return l.record(db, gone, false)
+}
+
+// ClearAll is Clear for all databases.
+func (l *Ledger) ClearAll(ctx context.Context, slots endpoint.SlotRanges) error {
+	numbers, err := l.Databases()
+	for _, db := range numbers {
+		if err == nil {
+			err = l.Clear(ctx, db, slots)
+		}
+	}
+	return err
 }
 
 // Clear deletes the claimed keys in some slots of a database from the target, and releases them.

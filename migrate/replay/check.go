@@ -12,7 +12,6 @@ import (
 	"github.com/rondokv/rondo/migrate/dumpfile"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/translate"
-	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
 )
 
@@ -96,8 +95,7 @@ func (c *checker) command(cmd command) error {
 	if db, index := destination(cmd.args); index > 0 {
 		c.used[c.origins.of(db)] = true
 	}
-	name := cmd.args[0]
-	c.scripts = c.scripts || resp.EqualFold(name, "eval") || resp.EqualFold(name, "evalsha") || resp.EqualFold(name, "fcall")
+	c.scripts = c.scripts || runsScript(cmd.args)
 	translate.MapExpiries(cmd.args, c.started.UnixMilli(), c.expiry)
 	for _, arg := range args {
 		if len(arg) > max(c.longest.bytes, 1<<20) {

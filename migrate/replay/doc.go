@@ -17,6 +17,7 @@
 // A cluster has no SWAPDB. So the check finds the number that each database has at the end, and the import writes it there from the start.
 // That is impossible for a pipe, or if the AOF runs scripts, which can select a database. Then SWAPDB is sent as it is.
 //
-// The target should be empty: an AOF's FLUSHALL deletes the target's other keys too, and its INCR adds to the target's value.
+// Without a ledger the target must be empty: an AOF's FLUSHALL would delete the target's other keys too, and its INCR would add to the
+// target's value. With a ledger the import is a merge, and the check also looks for names that the target has already.
 // A script in an old AOF that reads a TTL sees the shifted time.
 package replay

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/rondokv/rondo/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate/ledger"
 	"github.com/rondokv/rondo/migrate/translate"
 )
 
@@ -22,6 +23,7 @@ const (
 // A time that was moved back is not in the far range, so every step can be repeated.
 type expirer struct {
 	target  endpoint.Shard
+	ledger  *ledger.Ledger // of a merge, whose other keys keep their expiries; otherwise nil
 	shift   translate.Shift
 	fields  bool // hash fields have shifted expiries too
 	summary *Summary
@@ -36,17 +38,21 @@ func (e *expirer) all(ctx context.Context) error {
 	})
 	for _, db := range slices.Sorted(maps.Keys(databases)) {
 		if err == nil {
-			err = e.database(ctx, e.target.Client(db))
+			err = e.database(ctx, db)
 		}
 	}
 	return err
 }
 
-func (e *expirer) database(ctx context.Context, c *endpoint.Client) error {
+func (e *expirer) database(ctx context.Context, db int) error {
+	c := e.target.Client(db)
 	for cursor := uint64(0); ; {
 		e.report()
 		err := endpoint.Retry(ctx, func() error {
 			keys, next, err := c.Scan(ctx, cursor, "", keysPerPage).Result()
+			if err == nil {
+				keys, err = e.imported(db, keys)
+			}
 			if err == nil {
 				err = e.keys(ctx, c, keys)
 			}
@@ -59,6 +65,22 @@ func (e *expirer) database(ctx context.Context, c *endpoint.Client) error {
 			return err
 		}
 	}
+}
+
+// imported returns the keys that this import has written.
+func (e *expirer) imported(db int, keys []string) (own []string, err error) {
+	if e.ledger == nil {
+		return keys, nil
+	}
+	for _, key := range keys {
+		has, err := e.ledger.Has(db, key)
+		if err != nil {
+			return nil, err
+		} else if has {
+			own = append(own, key)
+		}
+	}
+	return own, nil
 }
 
 func (e *expirer) keys(ctx context.Context, c *endpoint.Client, keys []string) error {

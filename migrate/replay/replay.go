@@ -11,8 +11,8 @@ import (
 	"github.com/rondokv/rondo/migrate/bulkload"
 	"github.com/rondokv/rondo/migrate/dumpfile"
 	"github.com/rondokv/rondo/migrate/endpoint"
+	"github.com/rondokv/rondo/migrate/ledger"
 	"github.com/rondokv/rondo/migrate/selection"
-	"github.com/rondokv/rondo/resp"
 )
 
 // Options are the choices for an import. The functions are called on the goroutine of Files, and must be quick.
@@ -22,8 +22,8 @@ type Options struct {
 	// AllowTruncated accepts a last file that ends inside a command or a transaction, as Redis's aof-load-truncated does.
 	// That command or transaction is left out. A truncated RDB or compressed file is always an error.
 	AllowTruncated bool
-	// KeepOthers says that the target has keys that must stay. A FLUSHDB, a FLUSHALL, or a SWAPDB that must be sent is then an error.
-	KeepOthers bool
+	// Ledger, if set, makes the import a merge, which changes only the keys that it has written, and replaces no library.
+	Ledger *ledger.Ledger
 	// Selection drops keys and renumbers databases.
 	Selection selection.Selection
 	// Skip, if set, gets each key of an RDB whose type is unsupported. Otherwise such a key is an error.
@@ -93,8 +93,12 @@ func Files(ctx context.Context, path string, target endpoint.Shard, o Options) (
 	}
 	err = r.write(ctx, p)
 	if err != nil {
-		return r.summary, fmt.Errorf("%w\nThe import is incomplete: the target has got %d keys from RDB files and %d commands. Run it again with --flush",
-			err, r.summary.Loaded.Keys, r.summary.Commands)
+		again := "--flush"
+		if o.Ledger != nil {
+			again = "both --merge and --flush, which deletes only the keys of this import"
+		}
+		return r.summary, fmt.Errorf("%w\nThe import is incomplete: the target has got %d keys from RDB files and %d commands. Run it again with %s",
+			err, r.summary.Loaded.Keys, r.summary.Commands, again)
 	}
 	return r.summary, nil
 }
@@ -143,19 +147,31 @@ func (r *run) prepare(ctx context.Context) (plan, error) {
 	if skip != nil {
 		skip = func(selection.Unsupported) {} // the import lists the keys
 	}
-	if err := r.walk(ctx, r.guard(c, false), skip, func(bytes int64) { r.report(Checking, bytes) }); err != nil {
+	progress := func(bytes int64) { r.report(Checking, bytes) }
+	if err := r.walk(ctx, r.narrowed(c), skip, progress); err != nil {
 		return plan{}, err
 	}
-	return c.plan(ctx, r.target)
+	p, err := c.plan(ctx, r.target)
+	if err != nil || r.Ledger == nil {
+		return p, err
+	}
+	trial := newMergeCheck(ctx, r.Ledger, p)
+	if err := r.walk(ctx, r.narrowed(trial), skip, progress); err != nil {
+		return p, err
+	}
+	return p, trial.finish(r.target)
 }
 
 func (r *run) write(ctx context.Context, p plan) error {
-	w := newWriter(ctx, r.target, p, r.note, r.notice)
+	w := newWriter(ctx, r, p)
 	count := func() { r.summary.Loaded, r.summary.Commands = w.loader.Counts(), w.sender.done }
-	err := r.walk(ctx, r.guard(w, p.places == nil), r.Skip, func(bytes int64) {
+	err := r.walk(ctx, r.narrowed(w), r.Skip, func(bytes int64) {
 		count()
 		r.report(Importing, bytes)
 	})
+	if err == nil {
+		err = w.mergeLibraries()
+	}
 	if finishing := w.finish(); err == nil {
 		err = finishing
 	}
@@ -172,35 +188,19 @@ func (r *run) write(ctx context.Context, p plan) error {
 	if time.Since(r.started) > near {
 		r.note("The import took over a day. Keys that expired meanwhile are missing, even if a later command extended their TTL.")
 	}
-	e := expirer{target: r.target, shift: *p.shift, fields: w.shiftedFields, summary: &r.summary, report: func() { r.report(Expiring, max(r.input.Size(), 0)) }}
+	e := expirer{target: r.target, ledger: r.Ledger, shift: *p.shift, fields: w.shiftedFields, summary: &r.summary, report: func() { r.report(Expiring, max(r.input.Size(), 0)) }}
 	if expiring := e.all(ctx); expiring != nil {
 		return errors.Join(err, fmt.Errorf("set the TTLs: %w", expiring), errShifted)
 	}
 	return err
 }
 
-// guard returns a visitor that obeys KeepOthers and Selection. swaps says that v sends SWAPDB to the target.
-func (r *run) guard(v visitor, swaps bool) visitor {
-	if r.KeepOthers {
-		v = withoutFlush{v, swaps}
+// narrowed returns a visitor that obeys Selection.
+func (r *run) narrowed(v visitor) visitor {
+	if r.Selection.All() {
+		return v
 	}
-	if !r.Selection.All() {
-		v = selected{v, r.Selection}
-	}
-	return v
-}
-
-// withoutFlush refuses the commands that delete keys without naming them.
-type withoutFlush struct {
-	visitor
-	swaps bool
-}
-
-func (v withoutFlush) command(c command) error {
-	if resp.EqualFold(c.args[0], "flushall") || resp.EqualFold(c.args[0], "flushdb") || v.swaps && resp.EqualFold(c.args[0], "swapdb") {
-		return fmt.Errorf("%s: it would delete the keys that --merge keeps. Run BGREWRITEAOF on the source first, or import its RDB file", c)
-	}
-	return v.visitor.command(c)
+	return selected{v, r.Selection}
 }
 
 var errShifted = errors.New("some keys in the target have a temporary TTL of many centuries")

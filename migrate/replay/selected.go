@@ -47,7 +47,7 @@ func (v selected) narrow(c command) (args [][]byte, ok bool) {
 	name := resp.Lower(c.args[0])
 	db, index := destination(c.args)
 	switch {
-	case slices.Contains([]string{"swapdb", "eval", "evalsha", "fcall"}, name):
+	case name == "swapdb" || runsScript(c.args):
 		return nil, false
 	case slices.Contains([]string{"flushall", "function", "script"}, name):
 		return c.args, true
@@ -68,8 +68,18 @@ func (v selected) narrow(c command) (args [][]byte, ok bool) {
 	if len(written) > 0 && !slices.ContainsFunc(written, v.HasName) {
 		return nil, true
 	}
-	byPatterns := name == "sort" && slices.ContainsFunc(c.args, func(arg []byte) bool { return resp.EqualFold(arg, "by") || resp.EqualFold(arg, "get") })
-	return c.args, !byPatterns && !slices.ContainsFunc(slices.Concat(read, written), func(key string) bool { return !v.HasName(key) })
+	return c.args, !sortsByPatterns(c.args) && !slices.ContainsFunc(slices.Concat(read, written), func(key string) bool { return !v.HasName(key) })
+}
+
+// sortsByPatterns reports whether a command is a SORT that reads keys without naming them.
+func sortsByPatterns(args [][]byte) bool {
+	isPattern := func(arg []byte) bool { return resp.EqualFold(arg, "by") || resp.EqualFold(arg, "get") }
+	return resp.EqualFold(args[0], "sort") && slices.ContainsFunc(args, isPattern)
+}
+
+// runsScript reports whether a command runs a script or a function, which can use any key of any database.
+func runsScript(args [][]byte) bool {
+	return resp.EqualFold(args[0], "eval") || resp.EqualFold(args[0], "evalsha") || resp.EqualFold(args[0], "fcall")
 }
 
 // narrowTransfer is narrow for a MOVE or a COPY, which names the database db at an index.

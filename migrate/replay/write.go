@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"github.com/rondokv/rondo/migrate/bulkload"
-	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/translate"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/resp/rdb"
@@ -25,18 +24,23 @@ type writer struct {
 	loading bool
 	sender  sender
 	note    func(string)
-	lasting int64 // keys of RDB files that never expire
+	lasting int64  // keys of RDB files that never expire
+	merge   *merge // nil without a ledger
 
 	shiftedKeys, shiftedFields bool
 	far                        bool // a real expiry lies among the shifted times
 }
 
-func newWriter(ctx context.Context, target endpoint.Shard, p plan, note, notice func(string)) *writer {
-	o := bulkload.Options{Notice: notice}
+func newWriter(ctx context.Context, r *run, p plan) *writer {
+	o := bulkload.Options{Notice: r.notice, Ledger: r.Ledger}
 	if p.shift != nil {
 		o.Expiry = p.shift.Away
 	}
-	return &writer{plan: p, loader: bulkload.New(ctx, target, o), sender: newSender(ctx, target), note: note}
+	w := &writer{plan: p, loader: bulkload.New(ctx, r.target, o), sender: newSender(ctx, r.target), note: r.note}
+	if r.Ledger != nil {
+		w.merge = newMerge(ctx, r.Ledger, p)
+	}
+	return w
 }
 
 // see notes an expiry that is about to be shifted.
@@ -46,8 +50,11 @@ func (w *writer) see(ms int64, shifted *bool) {
 }
 
 func (w *writer) record(file string, r rdb.Record) error {
-	if err := w.sender.flush(); err != nil {
+	if err := w.flushCommands(); err != nil {
 		return err
+	}
+	if w.merge != nil && r.Kind == rdb.KindLibrary {
+		return w.merge.addLibrary(file, r)
 	}
 	if w.shift != nil && r.Value != nil {
 		if r.ExpiresAt != 0 {
@@ -96,7 +103,30 @@ func (w *writer) command(c command) error {
 		args = slices.Clone(args)
 		args[index] = []byte(strconv.Itoa(w.places.of(db)))
 	}
+	if w.merge != nil {
+		return w.merge.add(&w.sender, c, args)
+	}
 	return w.sender.add(c, w.places.of(c.db), args)
+}
+
+func (w *writer) flushCommands() error {
+	if w.merge != nil {
+		return w.merge.flush(&w.sender)
+	}
+	return w.sender.flush()
+}
+
+// mergeLibraries gives the target the libraries that the files of a merge have at their end.
+func (w *writer) mergeLibraries() error {
+	if w.merge == nil {
+		return nil
+	}
+	for _, library := range w.merge.libraries.All() {
+		if err := w.loader.Add(rdb.Record{Kind: rdb.KindLibrary, Source: []byte(library.Source)}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (w *writer) shifted(args [][]byte) [][]byte {
@@ -119,5 +149,5 @@ func (w *writer) finish() error {
 	if err != nil {
 		return err
 	}
-	return w.sender.flush()
+	return w.flushCommands()
 }

@@ -101,7 +101,8 @@ func TestUnsupportedKeysAreSkippedAndListed(t *testing.T) {
 	file := []string{"import", filepath.Join(dir, "dump.rdb"), "--to", s.target.url(), "--merge"}
 	expectRun(t, true, "Keys: 1,", append(file, "--prefix", "plain", "--db", "0:1")...)
 	s.expect(1, "KEYS *", "[plain]")
-	expectRun(t, true, `Skipped: db 0 "array"`, append(file, "--skip-unsupported")...)
+	expectRun(t, false, "already in use", append(file, "--skip-unsupported")...)
+	expectRun(t, true, `Skipped: db 0 "array"`, append(file, "--skip-unsupported", "--db", "0:2")...)
 	scan := s.beside(s.source)
 	scan.once(true, "skipped: 3.", "--scan --flush --skip-unsupported")
 	scan.expect(0, "EXISTS replaced", "0")
