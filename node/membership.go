@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/member/gossip"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -25,6 +26,7 @@ import (
 type membership struct {
 	*member.Membership
 	clients atomic.Pointer[topology.Topology]
+	growth  growth
 }
 
 var _ topology.Source = (*membership)(nil)
@@ -95,6 +97,9 @@ func newMembership(cfg conf.Config, n *Node) (m *membership, err error) {
 		Tell: func(l member.Layout) error {
 			n.probe.layout.Store(&l)
 			n.eraser.Observe(l.View.Document)
+			if m.growth.observe(l.View.Document, l.View.Lists, time.Now()) && cfg.ClusterCommands {
+				n.log.Warn("a standalone node becomes a cluster, so its cluster port now works like Redis Cluster", "advice", adminapi.PortAdvice)
+			}
 			return m.tell(l)
 		},
 		ClientID: topology.ClientNodeID, Load: n.host.NewLoad(), Auto: cfg.Rebalance == conf.RebalanceAuto, AcceptDataLoss: cfg.AcceptDataLoss,

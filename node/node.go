@@ -281,6 +281,7 @@ func (n *Node) openAdmin(cfg conf.Config) {
 		Outboxes:    n.outboxes,
 		Files:       n.fileReporter(cfg),
 
+		Grown:            func() bool { return n.members.growth.recent(time.Now()) },
 		NeedsLocalQuorum: func() bool { return needsLocalQuorum(n.settings.current()) },
 	})
 	n.console = console.New(console.Options{API: n.api, Server: n.serving.Load, Gate: gate})

@@ -74,6 +74,7 @@ func Judge(p *Ring) Health {
 		j.smallDatacenters()
 	}
 	j.change()
+	j.firstPeer()
 	j.leavingOutboxes()
 	j.clocks(p.Members)
 	j.busyDisks(p.Members)
@@ -364,6 +365,19 @@ func (j *judgement) allWell() {
 	j.find(Healthy, fmt.Sprintf("All %d nodes are up.", len(j.p.Members)), "")
 	if j.p.Replicas < 3 {
 		j.find(Healthy, fmt.Sprintf("Each key has only %s, so QUORUM fails while a node is down.", english.Plural(j.p.Replicas, "copy", "copies")), "")
+	}
+}
+
+// PortAdvice is the warning for a standalone node that gets its first peer.
+const PortAdvice = "In a cluster, the cluster port (6379) answers MOVED, and its listings and keyspace events cover one node. " +
+	"Move clients without cluster support to the forwarding port (7379), or set cluster.commands: false on all nodes."
+
+// firstPeer warns that clients of a standalone node may stop working.
+func (j *judgement) firstPeer() {
+	awaited := len(j.p.Members) == 1 && len(j.p.Waiting) > 0
+	redirects := slices.ContainsFunc(j.p.Members, func(m Member) bool { return m.Alive && !m.NoClusterCommands })
+	if redirects && (awaited || j.p.Grown) {
+		j.find(Healthy, PortAdvice, "")
 	}
 }
 

@@ -226,3 +226,20 @@ func TestJudgeNamesADiskAtItsLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstPeerIsWarnedOf(t *testing.T) {
+	warns := func(p *Ring) bool { return strings.Contains(strings.Join(Judge(p).Reasons, " "), PortAdvice) }
+	one, three := ringOf(1), ringOf(3)
+	three.Waiting = []Member{{ID: "new"}}
+	if warns(one) || warns(three) {
+		t.Error("a warning without a first peer")
+	}
+	one.Waiting, three.Grown = three.Waiting, true
+	if !warns(one) || !warns(three) {
+		t.Error("no warning of the first peer")
+	}
+	one.Members[0].NoClusterCommands = true
+	if warns(one) {
+		t.Error("a warning with cluster.commands: false")
+	}
+}

@@ -101,6 +101,8 @@ type Ring struct {
 	NoLocalQuorum    map[string]int `json:"partitions_without_local_quorum,omitempty"` // by datacenter
 	NeedsLocalQuorum bool           `json:"needs_local_quorum,omitempty"`              // a default level or a prefix rule is LOCAL_QUORUM or EACH_QUORUM
 
+	Grown bool `json:"grown,omitempty"` // in the last ten minutes, the queried node has seen a standalone node get its first peer
+
 	LeftBehind bool `json:"left_behind,omitempty"` // other members have recovered the ring without the queried node
 	// CorrectionsLeft is how often the time can still be set back; nil while the node starts.
 	CorrectionsLeft *int `json:"clock_corrections_left,omitempty"`

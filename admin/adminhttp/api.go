@@ -44,6 +44,7 @@ type Options struct {
 	Membership func() *member.Membership // returns nil until the node has links
 	Upgrade    func() *member.Upgrade    // returns nil until the node has a core
 	Topology   func() *topology.Topology // called only after Membership has returned a member with a ring
+	Grown      func() bool               // see adminapi.Ring; called like Topology, and may be nil
 	Core       func() *cluster.Node      // called only if State is nil
 	Server     func() *server.Server     // returns nil until the node serves clients
 	Outboxes   func() []adminapi.Outbox  // likewise; may be nil

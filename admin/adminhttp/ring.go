@@ -203,6 +203,7 @@ func (api *API) ringFigures(ctx context.Context, partitions []int) (adminapi.Rin
 	p.Epoch, p.Hash, p.Cluster, p.Configured = uint64(c.Document.Epoch), fmt.Sprintf("%08x", c.Short), c.Document.Cluster, c.Document.Replicas
 	p.Stage, p.Replicas, p.Partitions = c.Document.Stage.String(), c.Ring.Replicas(), c.Ring.Partitions()
 	p.Stages = c.Stages
+	p.Grown = api.node.Grown != nil && api.node.Grown()
 	for _, r := range c.Ring.Relaxed() {
 		p.Relaxed = append(p.Relaxed, fmt.Sprint(r))
 	}

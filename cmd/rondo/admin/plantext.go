@@ -17,7 +17,7 @@ func planText(x adminapi.Change, r *adminapi.ChangeReply) string {
 	if f == nil {
 		return ""
 	}
-	text := planTable(f.Nodes) + ringSettingsText(x) + planSpaceText(f.Nodes)
+	text := planTable(f.Nodes) + ringSettingsText(x) + planSpaceText(f.Nodes) + firstPeerText(f.Nodes)
 	for _, rule := range f.Warnings {
 		text += placementText(rule)
 	}
@@ -79,6 +79,23 @@ func planSpaceText(nodes []adminapi.PlanNode) (text string) {
 		text += fmt.Sprintf("nodes delete their old data only at the end of the plan. Until then, their data grows by up to %d%%\n", growth)
 	}
 	return text
+}
+
+// firstPeerText warns of a plan that turns a standalone node into a cluster.
+func firstPeerText(nodes []adminapi.PlanNode) string {
+	members, after := 0, 0
+	for _, n := range nodes {
+		if !n.Joins {
+			members++
+		}
+		if !n.Goes {
+			after++
+		}
+	}
+	if members != 1 || after < 2 {
+		return ""
+	}
+	return "Warning: " + adminapi.PortAdvice + "\n"
 }
 
 // ringSettingsText describes the planned changes that the table of nodes does not show.

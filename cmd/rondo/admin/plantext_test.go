@@ -43,3 +43,21 @@ func TestPlacementText(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestPlanWarnsOfTheFirstPeer(t *testing.T) {
+	var stays adminapi.PlanNode
+	joins, goes := adminapi.PlanNode{Joins: true}, adminapi.PlanNode{Goes: true}
+	for _, c := range []struct {
+		nodes []adminapi.PlanNode
+		warns bool
+	}{
+		{[]adminapi.PlanNode{stays, joins}, true},
+		{[]adminapi.PlanNode{stays, stays, joins}, false},
+		{[]adminapi.PlanNode{goes, joins}, false},
+	} {
+		text := planText(adminapi.Change{}, &adminapi.ChangeReply{Figures: &adminapi.Plan{Nodes: c.nodes}})
+		if strings.Contains(text, adminapi.PortAdvice) != c.warns {
+			t.Errorf("%+v:\n%s", c.nodes, text)
+		}
+	}
+}
