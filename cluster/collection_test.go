@@ -77,7 +77,7 @@ func TestElementsGoWithTheirKey(t *testing.T) {
 		},
 		"expired": func(*bench) {},
 		"flushed": func(b *bench) {
-			if err := b.node.Flush(keyspace.All, 0, quorum.Choice{}); err != nil {
+			if err := b.node.Flush(0, quorum.Choice{}); err != nil {
 				b.t.Fatal(err)
 			}
 		},

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
@@ -488,7 +487,7 @@ func TestEvictionAndExpiryReadOnlyTheirVictims(t *testing.T) {
 			if tc.known {
 				b.limit(evict.AllKeysLRU, 1<<30)
 				population{prefix: "flushed", tag: "k", keys: 100, slots: 5}.write(b)
-				if err := n.Flush(keyspace.All, 0, quorum.Choice{}); err != nil {
+				if err := n.Flush(0, quorum.Choice{}); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(2500 * time.Millisecond) // the purge of the flushed rows reads values too

@@ -179,7 +179,7 @@ func TestSweepComesToRest(t *testing.T) {
 				c.primaryOf("flushed").expiring("flushed", 3, 3)
 				c.primaryOf("flushed too").set(0, "flushed too", "v", time.Second)
 				c.primaryOf("flushed and written").set(0, "flushed and written", "v", time.Second)
-				if err := c.nodes[0].Flush(keyspace.All, 0, quorum.Choice{Level: quorum.Quorum}); err != nil {
+				if err := c.nodes[0].Flush(0, quorum.Choice{Level: quorum.Quorum}); err != nil {
 					t.Fatal(err)
 				}
 				write("flushed and written", count)
@@ -297,7 +297,7 @@ func TestCountsAfterMissedFlush(t *testing.T) {
 		c.cutOff(first, true)
 		time.Sleep(5 * time.Second)
 		second := c.primaryOf("h")
-		if err := second.node.Flush(keyspace.All, 0, quorum.Choice{Level: quorum.Quorum}); err != nil {
+		if err := second.node.Flush(0, quorum.Choice{Level: quorum.Quorum}); err != nil {
 			t.Fatal(err)
 		}
 		second.setField("h", "f", "newer", 0)

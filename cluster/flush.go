@@ -27,17 +27,12 @@ const (
 	leastDropKeys, leastDropBytes = 256, 1 << 20
 )
 
-// Flush deletes all keys of a database, or of all databases with db -1. It raises the database's tombstone in the partitions of the scope
+// Flush deletes all keys of a database, or of all databases with db -1. It raises the database's tombstone in the partitions
 // that may have keys.
 //
 // A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition,
 // at the given level. LINEAR is QUORUM there, since a flush is no transaction. After an error only some partitions are flushed.
-func (n *Node) Flush(scope keyspace.Scope, db int, level quorum.Choice) error {
-	return n.FlushFor(keyspace.ClientMap{}, scope, db, level)
-}
-
-// FlushFor is Flush, and also flushes the partitions of the primaries that a client's slot map may lack.
-func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level quorum.Choice) error {
+func (n *Node) Flush(db int, level quorum.Choice) error {
 	op := flushOp(inventory.AllDBs &^ n.outbox.FeedDB()) // the feed reports the flush, so it must outlive it
 	if db >= 0 {
 		op = flushOp(object.DBSetOf(uint8(db)))
@@ -61,20 +56,15 @@ func (n *Node) FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, leve
 		level.Level = quorum.Quorum
 	}
 	defer n.flushGate.enter()()
-	covers := n.Keyspace().CoversFor(m, scope)
-	inScope := make([]byte, len(n.partitions))
-	for i := range inScope {
-		inScope[i] = byte(one(covers(n.partitions.firstSlot(i))))
-	}
-	return n.flushes.do(flushTarget{level: level, partitions: string(inScope)}, object.DBSet(op), n.flushPartitions)
+	return n.flushes.do(level, object.DBSet(op), n.flushPartitions)
 }
 
 // flushPartitions runs one round of the flushQueue.
-func (n *Node) flushPartitions(t flushTarget, wanted object.DBSet) error {
+func (n *Node) flushPartitions(level quorum.Choice, wanted object.DBSet) error {
 	var calls []*Call
-	for i, dbs := range planFlush(n.occupancy.find(), wanted, n.Ring(), t.covers) {
+	for i, dbs := range planFlush(n.occupancy.find(), wanted, n.Ring()) {
 		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
-			calls = append(calls, n.startFlush(op, slot, t.level, n.Time()+timing.Time(ask.Timeout)))
+			calls = append(calls, n.startFlush(op, slot, level, n.Time()+timing.Time(ask.Timeout)))
 		}
 		if len(calls) < flushWindow && i < len(n.partitions)-1 {
 			continue
@@ -116,13 +106,10 @@ func (n *Node) finishFlushes(calls []*Call) error {
 
 // planFlush returns the databases to flush in each partition. Each owner gets at least one tombstone, even if it has no keys, so that it
 // notifies the clients that track keys.
-func planFlush(occupied occupancy, dbs object.DBSet, r *ring.Ring, inScope func(partition int) bool) []object.DBSet {
+func planFlush(occupied occupancy, dbs object.DBSet, r *ring.Ring) []object.DBSet {
 	plan := make([]object.DBSet, len(occupied))
 	reached := make(map[ring.NodeID]bool)
 	for i := range plan {
-		if !inScope(i) {
-			continue
-		}
 		plan[i] = occupied[i] & dbs
 		for _, owner := range r.PreferenceList(ring.Partition(i)) {
 			if !reached[owner] {
@@ -159,7 +146,7 @@ func (j *Joint) planFlushLocked() {
 		occupied[i] = n.occupancy.occupiedLocked(r, &n.partitions[i])
 	}
 	j.parts, j.Partitions, j.Keyspace = j.parts[:0], j.Partitions[:0], nil
-	for i, dbs := range planFlush(occupied, j.flush, r, func(int) bool { return true }) {
+	for i, dbs := range planFlush(occupied, j.flush, r) {
 		if p := &n.partitions[i]; dbs != 0 {
 			j.parts, j.Partitions, j.Flushes = append(j.parts, p), append(j.Partitions, p.core), append(j.Flushes, dbs)
 		}
@@ -258,19 +245,11 @@ var errFlushPanicked = errors.New("cluster: a concurrent flush has panicked")
 // flushQueue combines the concurrent flushes of a node's clients. A flush can take an operation in every partition, but one operation
 // flushes any number of databases. The zero value is an empty queue.
 //
-// Invariant: each target has at most one running round and one waiting round.
+// Invariant: each level has at most one running round and one waiting round.
 type flushQueue struct {
 	mu     sync.Mutex
-	latest map[flushTarget]*flushRound
+	latest map[quorum.Choice]*flushRound
 }
-
-// flushTarget is equal for flushes that need the same replicas, and so can share a result.
-type flushTarget struct {
-	level      quorum.Choice
-	partitions string // a byte for each partition: 1 if it is in the scope
-}
-
-func (t flushTarget) covers(partition int) bool { return t.partitions[partition] != 0 }
 
 // flushRound is one flush for several clients.
 type flushRound struct {
@@ -283,31 +262,31 @@ type flushRound struct {
 }
 
 // do returns the result of a call of run that covers dbs. That call begins after do was called, so it covers the client's earlier writes.
-func (q *flushQueue) do(t flushTarget, dbs object.DBSet, run func(flushTarget, object.DBSet) error) error {
-	own, previous := q.join(t, dbs)
+func (q *flushQueue) do(level quorum.Choice, dbs object.DBSet, run func(quorum.Choice, object.DBSet) error) error {
+	own, previous := q.join(level, dbs)
 	if previous != nil {
 		<-previous.done
 	}
 	if own != previous {
-		defer q.end(t, own)
+		defer q.end(level, own)
 		own.err = errFlushPanicked
-		own.err = run(t, q.begin(own))
+		own.err = run(level, q.begin(own))
 	}
 	return own.err
 }
 
 // join adds databases to the waiting round, which it may create. previous was the latest round before the call, and may be nil.
-func (q *flushQueue) join(t flushTarget, dbs object.DBSet) (own, previous *flushRound) {
+func (q *flushQueue) join(level quorum.Choice, dbs object.DBSet) (own, previous *flushRound) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.latest == nil {
-		q.latest = make(map[flushTarget]*flushRound)
+		q.latest = make(map[quorum.Choice]*flushRound)
 	}
-	previous = q.latest[t]
+	previous = q.latest[level]
 	if previous == nil || previous.begun {
-		q.latest[t] = &flushRound{done: make(chan struct{})}
+		q.latest[level] = &flushRound{done: make(chan struct{})}
 	}
-	own = q.latest[t]
+	own = q.latest[level]
 	own.dbs |= dbs
 	return own, previous
 }
@@ -319,11 +298,11 @@ func (q *flushQueue) begin(r *flushRound) object.DBSet {
 	return r.dbs
 }
 
-func (q *flushQueue) end(t flushTarget, r *flushRound) {
+func (q *flushQueue) end(level quorum.Choice, r *flushRound) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.latest[t] == r {
-		delete(q.latest, t)
+	if q.latest[level] == r {
+		delete(q.latest, level)
 	}
 	close(r.done)
 }

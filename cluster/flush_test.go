@@ -19,7 +19,7 @@ import (
 
 func flushAll(t *testing.T, n *Node) (tombstones int) {
 	t.Helper()
-	if err := n.Flush(keyspace.All, -1, quorum.Choice{Level: quorum.Quorum}); err != nil {
+	if err := n.Flush(-1, quorum.Choice{Level: quorum.Quorum}); err != nil {
 		t.Fatal(err)
 	}
 	n.partitions.eachLocked(func(p *partition) {
@@ -46,7 +46,7 @@ func testFlushSkipsEmptyPartitions(t *testing.T) {
 func (b *bench) flush(db int) (raised int) {
 	b.t.Helper()
 	before := b.tombstones()
-	if err := b.node.Flush(keyspace.All, db, quorum.Choice{}); err != nil {
+	if err := b.node.Flush(db, quorum.Choice{}); err != nil {
 		b.t.Error(err)
 	}
 	for i, stamp := range b.tombstones() {
@@ -231,7 +231,7 @@ func TestFlushOccupiesNoPartition(t *testing.T) {
 			c.must(0, fmt.Sprintf("SET k%d v", i), quorum.All, "OK")
 		}
 		c.slowDown(2, 100*time.Millisecond)
-		if err := n.Flush(keyspace.Own, 0, quorum.Choice{Level: quorum.Quorum}); err != nil {
+		if err := n.Flush(0, quorum.Choice{Level: quorum.Quorum}); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
@@ -257,7 +257,7 @@ func TestConcurrentFlushesShareRounds(t *testing.T) {
 		for client := range 12 {
 			db, began := uint8(client/2), n.clock.Read()
 			clients.Go(func() {
-				if err := n.Flush(keyspace.All, int(db), quorum.Choice{Level: quorum.Quorum}); err != nil {
+				if err := n.Flush(int(db), quorum.Choice{Level: quorum.Quorum}); err != nil {
 					t.Error(err)
 				}
 				n.partitions.eachLocked(func(p *partition) {
@@ -280,10 +280,10 @@ func TestFlushRunsAfterAPanickedFlush(t *testing.T) {
 		var q flushQueue
 		func() {
 			defer func() { _ = recover() }()
-			_ = q.do(flushTarget{}, 1, func(flushTarget, object.DBSet) error { panic("a fault") })
+			_ = q.do(quorum.Choice{}, 1, func(quorum.Choice, object.DBSet) error { panic("a fault") })
 		}()
 		var flushed object.DBSet
-		err := q.do(flushTarget{}, 2, func(_ flushTarget, dbs object.DBSet) error {
+		err := q.do(quorum.Choice{}, 2, func(_ quorum.Choice, dbs object.DBSet) error {
 			flushed = dbs
 			return nil
 		})

@@ -144,7 +144,7 @@ func testDamageIsReplaced(t *testing.T) {
 	const keys = 200 // key1 to key199, and new
 	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET key0 flushed", quorum.All, "OK")
-	if err := c.nodes[0].Flush(keyspace.All, 0, quorum.Choice{Level: quorum.All}); err != nil {
+	if err := c.nodes[0].Flush(0, quorum.Choice{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	for k := 1; k < keys; k++ {
@@ -307,7 +307,7 @@ func TestUnreadableDatabase(t *testing.T) { synctest.Test(t, testUnreadableDatab
 func testUnreadableDatabase(t *testing.T) {
 	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET key10 flushed", quorum.All, "OK")
-	if err := c.nodes[0].Flush(keyspace.All, 0, quorum.Choice{Level: quorum.All}); err != nil {
+	if err := c.nodes[0].Flush(0, quorum.Choice{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	c.must(0, "SET key11 v", quorum.All, "OK")

@@ -83,7 +83,7 @@ func (b *bench) writeAtRandom(r *rand.Rand) {
 	ttl := time.Duration(r.IntN(8)/7*(1+r.IntN(3))) * time.Second
 	switch verb := r.IntN(200); {
 	case verb == 0:
-		if err := b.node.Flush(keyspace.All, r.IntN(3)-1, quorum.Choice{}); err != nil {
+		if err := b.node.Flush(r.IntN(3)-1, quorum.Choice{}); err != nil {
 			b.t.Fatal(err)
 		}
 	case verb < 3:
@@ -286,7 +286,7 @@ func TestIndexDoesNotGrow(t *testing.T) {
 			wantExactIndex(t, b.node, fmt.Sprint("write ", i))
 		}
 		b.set(3, "flushed", "v", time.Hour)
-		if err := b.node.Flush(keyspace.All, 3, quorum.Choice{}); err != nil {
+		if err := b.node.Flush(3, quorum.Choice{}); err != nil {
 			t.Fatal(err)
 		}
 		for i := range keycount.StepRows + 50 {

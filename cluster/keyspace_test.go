@@ -107,7 +107,7 @@ func testFlush(t *testing.T, db int, value string, others, restart bool) {
 		}
 	}
 	synctest.Wait()
-	if err := b.node.Flush(keyspace.All, db, quorum.Choice{}); err != nil {
+	if err := b.node.Flush(db, quorum.Choice{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, ok := b.get(0, "key7"); ok {

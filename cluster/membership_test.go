@@ -257,7 +257,7 @@ func TestAloneAndNotAlone(t *testing.T) {
 		first.readAll(t, "2")
 		second.readAll(t, "2")
 		second.writeAll(t, "3")
-		if err := first.node.Flush(keyspace.All, 1, quorum.Choice{Level: quorum.All}); err != nil {
+		if err := first.node.Flush(1, quorum.Choice{Level: quorum.All}); err != nil {
 			t.Error(err)
 		}
 
@@ -277,7 +277,7 @@ func TestAloneAndNotAlone(t *testing.T) {
 		if size, err := second.node.Keyspace().Size(keyspace.All, 0); err != nil || size != int64(len(hamletKeys())) {
 			t.Errorf("%d keys, %v", size, err)
 		}
-		if err := second.node.Flush(keyspace.All, -1, quorum.Choice{}); err != nil {
+		if err := second.node.Flush(-1, quorum.Choice{}); err != nil {
 			t.Error(err)
 		}
 	})

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/epoch"
@@ -80,7 +79,7 @@ func testClosedPartitionsAreLeftToOtherReplicas(t *testing.T) {
 	if open := openPartitionsOf(n); open > 0 {
 		t.Fatalf("%d partitions are open without their flushes", open)
 	}
-	if err := n.Flush(keyspace.All, 0, quorum.Choice{Level: quorum.Quorum}); err != nil {
+	if err := n.Flush(0, quorum.Choice{Level: quorum.Quorum}); err != nil {
 		t.Fatal(err)
 	}
 	count = 0

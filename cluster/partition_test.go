@@ -14,7 +14,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -114,7 +113,7 @@ func TestOneSequenceOfBatches(t *testing.T) {
 		store.held = true
 		var flushed, read atomic.Bool
 		go func() {
-			if err := b.node.Flush(keyspace.All, -1, quorum.Choice{}); err != nil { // batch 4
+			if err := b.node.Flush(-1, quorum.Choice{}); err != nil { // batch 4
 				t.Error(err)
 			}
 			flushed.Store(true)
@@ -234,7 +233,7 @@ func testFlushKeepsWhatItCannotRead(t *testing.T) {
 	defer b.node.Close()
 	b.counted()
 	for _, db := range []int{0, -1} {
-		if err := b.node.Flush(keyspace.All, db, quorum.Choice{}); err != nil {
+		if err := b.node.Flush(db, quorum.Choice{}); err != nil {
 			t.Fatal(err)
 		}
 		if row, _ := store.Get(nil, key); bytes.Equal(row, []byte("garbage")) != (db == 0) {

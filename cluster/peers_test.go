@@ -156,7 +156,7 @@ func testRingOfSeveral(t *testing.T) {
 			}
 		}
 	}
-	if err := c.nodes[3].Flush(keyspace.All, 0, quorum.Choice{Level: quorum.All}); err != nil {
+	if err := c.nodes[3].Flush(0, quorum.Choice{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	c.must(1, "GET key3", quorum.Quorum, "")
@@ -167,7 +167,7 @@ func testRingOfSeveral(t *testing.T) {
 	if size, err := c.nodes[2].Keyspace().Size(keyspace.All, 0); size != 1 || err != nil {
 		t.Errorf("after a flush and a SET: %d keys, %v", size, err)
 	}
-	if err := c.nodes[3].Flush(keyspace.All, -1, quorum.Choice{Level: quorum.All}); err != nil {
+	if err := c.nodes[3].Flush(-1, quorum.Choice{Level: quorum.All}); err != nil {
 		t.Fatal(err)
 	}
 	if name, ok, err := c.nodes[0].Keyspace().RandomKey(keyspace.All, 0); ok || err != nil {

@@ -70,10 +70,6 @@ func (n *Node) newRestorer(cfg conf.Config, storage repository.Options) *restore
 		return checkOwnLevels(cfg, s, d.Document, running)
 	}
 	restoring.Adopt = func(s *engine.Store, later *catalog.Snapshot) ([]string, error) {
-		clients, _ := n.store.LoadState(mapClientsState) // they stay connected. A damaged state counts as absent
-		if err := s.SaveState(mapClientsState, clients); err != nil {
-			return nil, err
-		}
 		n.catalog.Refresh()
 		running := n.catalog.Snapshot()
 		lineage := lineageIn(running).With(n.lineNodes()) // the switch ends the running cluster, so its backups become those of the restored cluster

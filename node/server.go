@@ -117,7 +117,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 		OnShutdown: func() { n.ended <- nil }, Events: &n.events,
 		Layout: server.LayoutOf(cfg.OneSlotDatabases()), Scripts: n.scripts,
 		StoreError: n.storeError, Writable: n.store.Writable, AnyDiskFull: n.disks.anyFull, DelaysDeletes: n.disks.delaysDeletes,
-		Log: logSyncer(n.store, cfg), MapClients: savedState{n.store, mapClientsState},
+		Log: logSyncer(n.store, cfg),
 	}
 	o.OutsideMemory = func() int64 { return outsideBytes(n.store.Metrics()) }
 	if n.members != nil {
@@ -143,18 +143,6 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	})
 	return srv, nil
 }
-
-// mapClientsState is the name under which the store keeps the addresses of cluster clients.
-const mapClientsState = "map-clients"
-
-// savedState implements server.SavedState.
-type savedState struct {
-	store *engine.Store
-	name  string
-}
-
-func (s savedState) Load() ([]byte, error)   { return s.store.LoadState(s.name) }
-func (s savedState) Save(value []byte) error { return s.store.SaveState(s.name, value) }
 
 func logSyncer(store *engine.Store, cfg conf.Config) *server.LogSyncer {
 	id, _, _ := store.Identity()

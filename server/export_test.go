@@ -54,8 +54,6 @@ func (s *Server) HasEvents() bool                  { return s.events.Classes() !
 func (s *Server) SetExports(n int32)               { s.exports.Store(n) }
 func (s *Server) ObserveTopology()                 { s.history() }
 
-func NextHost(client, advertised string) string { return nextHost(client, advertised) }
-
 // AgePromotions makes every promotion in the slot map seem an hour older.
 func (s *Server) AgePromotions() {
 	s.oldMaps.nanos = func() int64 { return s.nanos() + int64(time.Hour) }

@@ -85,6 +85,7 @@ func scanCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	next, err := s.keyReader(m).Scan(s.mode.scope(&s.exec), s.db, o.cursor, o.count, func(name []byte, t object.Type) {
 		if o.wants(name, t) {
+			s.recordListed(name)
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 		}
 	})
@@ -101,6 +102,7 @@ func keysCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	s.recordListing()
 	err := s.keyReader(s.agreedMap(oldmap.UntilListed).ClientMap).Keys(s.mode.scope(&s.exec), s.db, func(name []byte) bool {
 		if matches(args[1], name) {
+			s.recordListed(name)
 			names = append(names, resp.Bulk(bytes.Clone(name)))
 			size += int64(len(name)) + 32
 		}
@@ -125,6 +127,7 @@ func randomKeyCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 	case !ok:
 		return resp.Nil()
 	}
+	s.recordListed(name)
 	return resp.Bulk(name)
 }
 
@@ -144,20 +147,14 @@ func flushAllCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	return s.flushKeys(-1, args)
 }
 
-// flushKeys removes all keys. SYNC and ASYNC make no difference, since keys are not freed one by one.
+// flushKeys removes the keys of all nodes, on every port. SYNC and ASYNC make no difference, since keys are not freed one by one.
 func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 	if !flushOptionsOK(args[1:]) {
 		return resp.ErrSyntax.Value()
 	}
 	s.exec.Tracking.Flushes()
-	var err error
 	began := s.srv.node.Now()
-	m, scope, level := s.presumedMap(oldmap.Forever), s.mode.scope(&s.exec), s.exec.Levels.Current().Write
-	if m.Plain || len(m.Missing) > 0 {
-		err = s.srv.node.FlushFor(m, scope, db, level)
-	} else {
-		err = s.srv.node.Flush(scope, db, level)
-	}
+	err := s.srv.node.Flush(db, s.exec.Levels.Current().Write)
 	s.exec.LogFlush(err == nil)
 	s.noteFlusher(db, began) // a flush that has failed may have emptied some partitions
 	if s.srv.tracker.Clients() > 0 && !s.exec.Topology.Standalone() {

@@ -62,9 +62,7 @@ type Node interface {
 	TakeSnapshot(level quorum.Choice) (*snapshot.Reader, error)
 
 	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
-	Flush(scope keyspace.Scope, db int, level quorum.Choice) error
-	// FlushFor is Flush for a client whose slot map lacks some primaries.
-	FlushFor(m keyspace.ClientMap, scope keyspace.Scope, db int, level quorum.Choice) error
+	Flush(db int, level quorum.Choice) error
 }
 
 // peers reaches the other nodes of the cluster.
@@ -90,8 +88,8 @@ type Keyspace interface {
 	DatabasesAnywhere() [object.DBCount]keyspace.Database
 }
 
-// scope returns the keys that a connection sees: in cluster mode the slots that its map gives to this node, otherwise all. So a client
-// that visits each node of its map covers each key once. For a client without a map, keyspace.ClientMap widens the scope.
+// scope returns the keys that a connection lists: in cluster mode the slots that its map gives to this node, otherwise all. So a client
+// that visits each node of its map covers each key once.
 func (f mode) scope(x *executor.Executor) keyspace.Scope {
 	switch {
 	case f != clusterMode:

@@ -1,10 +1,8 @@
 package server
 
 import (
-	"log/slog"
 	"math/rand/v2"
 	"net"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -21,95 +19,19 @@ const ledgerWait = time.Second
 // ledgerSources is how many ledgers a starting node copies. One could be of another starting node.
 const ledgerSources = 3
 
-// announceWait is how long the first map of an address waits until the disk and the other nodes have its record.
-const announceWait = 200 * time.Millisecond
-
-// oldMaps connects this node's ledger of slot maps with its disk, and with the ledgers of the other nodes. Any goroutine may use it.
+// oldMaps connects this node's ledger of slot maps with the ledgers of the other nodes. Any goroutine may use it.
 type oldMaps struct {
 	ledger  oldmap.Ledger
 	node    peers
-	state   SavedState // may be nil
-	log     *slog.Logger
 	history func() *redirect.History
 	nanos   func() int64
-	urgent  chan chan struct{} // asks run for a round, after which run closes the element
-
-	// Only run uses the following fields.
-	copied  bool   // another node has answered the request for its ledger
-	saved   uint64 // the version of the addresses on the disk
-	failing bool   // the last save has failed, and was logged
+	copied  bool // another node has answered the request for its ledger. Only share uses it
 }
 
-func newOldMaps(o *Options, history func() *redirect.History, nanos func() int64) *oldMaps {
-	m := &oldMaps{node: o.Node, state: o.MapClients, log: o.Logger, history: history, nanos: nanos, urgent: make(chan chan struct{})}
-	m.load()
-	o.Node.SlotMaps().Attend(m.answer)
+func newOldMaps(node peers, history func() *redirect.History, nanos func() int64) *oldMaps {
+	m := &oldMaps{node: node, history: history, nanos: nanos}
+	node.SlotMaps().Attend(m.answer)
 	return m
-}
-
-func (m *oldMaps) load() {
-	if m.state == nil {
-		return
-	}
-	addresses, err := m.state.Load()
-	if err != nil { // the other nodes have them too
-		m.log.Warn("the addresses of cluster clients cannot be read", "error", err)
-	}
-	m.ledger.Merge(addresses)
-	_, m.saved = m.ledger.Addresses(0)
-}
-
-// run saves and shares the ledger's news until stop is closed.
-func (m *oldMaps) run(stop <-chan struct{}) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-stop:
-			m.save()
-			return
-		case <-tick.C:
-			m.save()
-			m.share()
-		case done := <-m.urgent:
-			m.save()
-			m.share()
-			close(done)
-		}
-	}
-}
-
-// announce waits for a round of run, but not for a slow disk or node.
-func (m *oldMaps) announce() {
-	done, late := make(chan struct{}), time.NewTimer(announceWait)
-	defer late.Stop()
-	select {
-	case m.urgent <- done:
-	case <-late.C:
-		return
-	}
-	select {
-	case <-done:
-	case <-late.C:
-	}
-}
-
-// save stores which addresses have fetched a map. Otherwise a restart of all nodes would turn their clients into plain clients.
-func (m *oldMaps) save() {
-	if m.state == nil {
-		return
-	}
-	addresses, version := m.ledger.Addresses(m.saved)
-	if addresses == nil {
-		return
-	}
-	err := m.state.Save(addresses)
-	if err == nil {
-		m.saved = version
-	} else if !m.failing {
-		m.log.Warn("the addresses of cluster clients cannot be saved", "error", err)
-	}
-	m.failing = err != nil
 }
 
 func (m *oldMaps) answer(question []byte) []byte {
@@ -146,9 +68,7 @@ func (m *oldMaps) judge(q oldmap.Question, c oldmap.Caution, nowMillis int64) ol
 	others := slices.DeleteFunc(slices.Clone(primaries), func(id object.NodeID) bool { return id == self })
 	answers := m.node.SlotMaps().Ask(others, question, ledgerWait)
 	answers[self] = m.answer(question)
-	v := oldmap.Judge(primaries, answers, c)
-	v.Plain = !v.HasMap && !m.ledger.HasMap(q.Host)
-	return v
+	return oldmap.Judge(primaries, answers, c)
 }
 
 // host returns the client's IP address.
@@ -185,32 +105,14 @@ func (s *session) scanCaution() oldmap.Caution {
 	return oldmap.UntilListed
 }
 
-// recordMap records that the client has fetched a map. A connection that has selected another database than 0 is of a tool, and leaves the
-// other clients at its address plain.
+// recordMap records that the client has fetched a map. A connection that has selected another database than 0 is of a tool, which
+// only looks for the nodes and does not follow the map.
 func (s *session) recordMap(t *topology.Topology) {
 	if s.plain {
 		return
 	}
-	m, q, now := s.srv.oldMaps, s.mapQuestion(), s.srv.node.NowMillis()
-	first := m.ledger.HandOut(q, t, now)
-	if next := nextHost(q.Host, t.Members[t.SelfIndex].Host); next != q.Host {
-		q.Host = next
-		first = m.ledger.HandOut(q, t, now) || first
-	}
-	if first {
-		m.announce()
-	}
-}
-
-// nextHost returns the IP address with which a client will follow a map. A client that has fetched the map over loopback is on this node's
-// machine, so it will use the address that this node advertises.
-func nextHost(client, advertised string) string {
-	from, _ := netip.ParseAddr(client) // the zero address is no loopback address
-	to, err := netip.ParseAddr(advertised)
-	if err != nil || !from.IsLoopback() || to.IsLoopback() && from.Is4() == to.Is4() {
-		return client
-	}
-	return to.String()
+	s.srv.history().HandOut(t)
+	s.srv.oldMaps.ledger.HandOut(s.mapQuestion(), t, s.srv.node.NowMillis())
 }
 
 // recordVisit records that the client has found this node, because it sends a command on keys. A health check shows nothing.
@@ -235,6 +137,13 @@ func (s *session) recordRoute(h *redirect.History, slot object.Slot) {
 	}
 	s.routes[primary] = now
 	s.srv.oldMaps.ledger.Route(s.host(), primary, now)
+}
+
+// recordListed records that a listing has returned a key. An application may then use the key at this node.
+func (s *session) recordListed(name []byte) {
+	if s.mode == clusterMode {
+		s.history().List(s.srv.opt.Layout.Slot(object.KeyRef{DB: s.db, Name: name}), time.Duration(s.exec.Since))
+	}
 }
 
 // recordListing records that the client's map has this node, because the client lists its keys.

@@ -90,11 +90,10 @@ func TestOldMapOutlastsNewerMapAtItsAddress(t *testing.T) {
 	})
 }
 
-// No node knows that the client's map is old.
+// No node knows of the client's map, as after a restart of all nodes.
 func TestTrafficRevealsOldMap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3)
-		w.Servers[0].FetchMap()
 		setOldMapKeys(w, "k")
 		old := []*servertest.Client{w.Servers[0].DialAs("jedis"), w.Servers[1].DialAs("jedis")}
 		old[0].Want("nil", "GET", w.TagAt(2))
@@ -247,7 +246,6 @@ func TestOldMapHearsAllEvents(t *testing.T) {
 					t.Errorf("subscribed %s at %d nodes: %d events of %d keys", when, len(listeners), heard, len(distinct))
 				}
 			}
-			w.Servers[0].FetchMap()
 			at("before the death")
 			w.Kill(2, 2)
 			dialFirst(w, 1)[0].Do("CLUSTER", "NODES")

@@ -128,17 +128,8 @@ type Options struct {
 	DelaysDeletes func() bool
 	// Log syncs the node's log; nil refuses WAITAOF.
 	Log *LogSyncer
-	// MapClients keeps the addresses of cluster clients over a restart; nil: they are forgotten.
-	MapClients SavedState
 	// OnShutdown is called once, on its own goroutine, when a client sends SHUTDOWN. It should stop the process.
 	OnShutdown func()
-}
-
-// SavedState is a value on the node's disk. One goroutine uses it at a time, and its methods may wait for the disk.
-type SavedState interface {
-	// Load returns the last saved value; nil if there is none.
-	Load() ([]byte, error)
-	Save([]byte) error
 }
 
 // defaultWaitingBytes is the default of Options.WaitingBytes.

@@ -79,9 +79,6 @@ func (s *session) eventShare() *push.Share {
 		return old // the oldest subscription knows the fewest primaries
 	}
 	m := s.presumedMap(oldmap.UntilFound)
-	if m.Plain {
-		return nil
-	}
 	return &push.Share{History: s.srv.history, Layout: s.srv.opt.Layout, Local: local, Version: s.exec.Topology.Version, Missing: m.Missing}
 }
 

@@ -167,6 +167,7 @@ func (s *session) redirect(slot object.Slot, mayNudge bool) resp.Error {
 	}
 	h, c := s.history(), redirect.Command{Slot: slot, Now: time.Duration(s.exec.Since), Batch: &s.batch}
 	c.MayNudge = mayNudge && !s.choseReplica() && !s.tx.open && len(s.tx.watched) == 0
+	c.AnyReplica = s.readOnly || len(s.tx.watched) > 0
 	if s.router.KeepsOldMap() && !s.choseReplica() {
 		s.recordRoute(h, slot)
 	}

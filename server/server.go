@@ -123,7 +123,7 @@ func New(o Options) (*Server, error) {
 	s.conns.Ports = o.Ports
 	s.clientMemory = quota.NewPool()
 	s.history()
-	s.oldMaps = newOldMaps(&o, s.history, s.nanos)
+	s.oldMaps = newOldMaps(o.Node, s.history, s.nanos)
 	s.connectPushes()
 	s.openGate()
 	s.executors = executor.NewShared(executor.Options{
@@ -248,7 +248,7 @@ func (s *Server) Start() {
 	s.loops.Go(s.sample)
 	s.loops.Go(func() { s.clientMemory.Run(s.drained) })
 	s.loops.Go(s.watchSlots)
-	s.loops.Go(func() { s.oldMaps.run(s.drained) })
+	s.loops.Go(func() { s.every(time.Second, s.oldMaps.share) })
 	s.loops.Go(func() { s.pushes.Run(s.drained) })
 	s.loops.Go(func() { s.tracker.Run(s.closed) })
 }

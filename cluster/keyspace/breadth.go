@@ -83,9 +83,6 @@ func (r Reader) scanInTurn(scope Scope, x extent, b breadth, fn func(name []byte
 
 // absent returns the breadth that adds the slots of the nodes that the client may skip.
 func (r Reader) absent(v, usual view, scope Scope) breadth {
-	if r.clientMap().Plain {
-		return allSlots
-	}
 	b := v.displaced(usual, scope, r.keys.o.ID)
 	for _, node := range r.clientMap().Missing {
 		if node != r.keys.o.ID {

@@ -170,7 +170,7 @@ func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err erro
 		}
 		return false
 	}
-	if m := r.clientMap(); m.Plain || len(m.Missing) > 0 {
+	if len(r.clientMap().Missing) > 0 {
 		scope = All
 	}
 	v := r.keys.view()

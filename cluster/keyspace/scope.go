@@ -15,23 +15,12 @@ type ClientMap struct {
 	Missing []object.NodeID
 	// StandIns are the other primaries, in ascending order. If every primary may be missing, it has one of them.
 	StandIns []object.NodeID
-	// Plain says that the client has no slot map, and asks only this node. Every scope then covers all slots.
-	Plain bool
-}
-
-// CoversFor is Covers, and adds the slots of all missing primaries.
-func (k *Keyspace) CoversFor(m ClientMap, scope Scope) func(object.Slot) bool {
-	v := k.view()
-	return func(slot object.Slot) bool {
-		node := v.server(scope, k.o.ID, uint64(slot))
-		return m.Plain || node == k.o.ID || slices.Contains(m.Missing, node)
-	}
 }
 
 // coverageOf returns the coverage of a scope, which follows the view. Nodes with the same ClientMap cover each slot once.
 func (r Reader) coverageOf(scope Scope) coverage {
 	self, m := r.keys.o.ID, r.clientMap()
-	if scope == All || m.Plain {
+	if scope == All {
 		return nil
 	}
 	standsIn := func(id ring.NodeID) bool { return slices.Contains(m.StandIns, object.NodeID(id)) }

@@ -101,7 +101,7 @@ func rondoNodes(ctx context.Context, e Endpoint, c *Client, info Info) (self str
 		}
 	}
 	self = c.ClusterMyID(ctx).Val()
-	// Otherwise the map would make the nodes take all clients on this machine for cluster clients. A refusal has no other effect.
+	// After these commands, the nodes do not expect any client to follow this map. A refusal has no other effect.
 	_, _ = c.Do(ctx, "SELECT", 1), c.Do(ctx, "SELECT", 0)
 	ranges, _ := clusterSlots(ctx, c)
 	for _, r := range ranges {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/test/harness"
 )
 
@@ -70,7 +71,6 @@ func TestRingTools(t *testing.T) {
 		t.Run(fmt.Sprintf("%d_nodes", size), func(t *testing.T) {
 			ring := startSteadyRing(t, size)
 			addr := ring.Nodes[0].Clients
-			host, port := harness.HostPort(t, addr)
 			c := cli{path: path}
 			check, err := c.output("", "--cluster", "check", addr)
 			wantWords(t, "check", err, check, "[OK] All nodes agree about slots configuration.", "[OK] All 16384 slots covered.")
@@ -80,18 +80,74 @@ func TestRingTools(t *testing.T) {
 				t.Errorf("--cluster info names %d nodes:\n%s", n, info)
 			}
 			t.Logf("redis-cli --cluster info:\n%s", info)
-			followed(t, cli{path: path, flags: []string{"-h", host, "-p", strconv.Itoa(port), "-c"}})
+			followed(t, addr)
 			movedFrom(t, ring, size)
 			sizes(t, addr)
-			requests := "20000"
-			if testing.Short() {
-				requests = "2000"
-			}
-			bench := []string{"-h", host, "-p", strconv.Itoa(port), "--cluster", "-n", requests, "-r", "10000", "--csv", "-t", "set,get,incr"}
-			if err := benchmarked(harness.Tool(t, "redis-benchmark"), bench, "SET GET INCR"); err != nil {
-				t.Error(err)
-			}
+			benchmarkCluster(t, addr)
 		})
+	}
+}
+
+// TestToolsAfterARollingRestart checks that cluster tools still work, and that a plain client still fails. Each step of the restart hands
+// out a slot map.
+func TestToolsAfterARollingRestart(t *testing.T) {
+	t.Parallel()
+	ring := startSteadyRing(t, 3)
+	for _, n := range ring.Nodes {
+		n.Stop()
+		for _, other := range ring.Except(n) {
+			harness.Dial(t, other.Clients).Do("CLUSTER", "SLOTS")
+		}
+		n.Start()
+		ring.AwaitAll()
+	}
+	for _, n := range ring.Nodes {
+		followed(t, n.Clients)
+	}
+	benchmarkCluster(t, ring.Nodes[0].Clients)
+	movedFrom(t, ring, 3)
+}
+
+// TestGrowthRedirectsPlainClients adds two nodes to a standalone node, one at a time.
+func TestGrowthRedirectsPlainClients(t *testing.T) {
+	t.Parallel()
+	ring := startSteadyRing(t, 1)
+	first := ring.Nodes[0]
+	for _, name := range []string{"second", "third"} {
+		added := ring.Grow(name)
+		ring.AwaitStable()
+		for _, n := range []*harness.Node{first, added} {
+			c, moved := harness.Dial(t, n.Clients), 0
+			for i := range 100 {
+				if strings.HasPrefix(c.Do("SET", fmt.Sprint("key", i), "v"), "-MOVED ") {
+					moved++
+				}
+			}
+			t.Logf("with the %s node, %v redirects %d of 100 keys", name, n, moved)
+			if moved == 0 {
+				t.Error("a plain client is served")
+			}
+			if status := ring.AdminAt(n, "ring", "status"); name == "second" && !strings.Contains(status, adminapi.PortAdvice) {
+				t.Errorf("%v does not warn of the cluster port:\n%s", n, status)
+			}
+		}
+	}
+	if n := first.Logged("a standalone node becomes a cluster"); n != 1 {
+		t.Errorf("the log has %d warnings of the cluster port", n)
+	}
+}
+
+// benchmarkCluster runs redis-benchmark --cluster, which must report no error.
+func benchmarkCluster(t *testing.T, addr string) {
+	t.Helper()
+	host, port := harness.HostPort(t, addr)
+	requests := "20000"
+	if testing.Short() {
+		requests = "2000"
+	}
+	args := []string{"-h", host, "-p", strconv.Itoa(port), "--cluster", "-n", requests, "-r", "10000", "--csv", "-t", "set,get,incr"}
+	if err := benchmarked(harness.Tool(t, "redis-benchmark"), args, "SET GET INCR"); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -105,8 +161,10 @@ func wantWords(t *testing.T, what string, err error, text string, words ...strin
 }
 
 // followed sets and reads keys in every partition with redis-cli -c, which sends all to one node at first.
-func followed(t *testing.T, c cli) {
+func followed(t *testing.T, addr string) {
 	t.Helper()
+	host, port := harness.HostPort(t, addr)
+	c := cli{path: harness.Tool(t, "redis-cli"), flags: []string{"-h", host, "-p", strconv.Itoa(port), "-c"}}
 	var commands strings.Builder
 	keys := EvenKeys()
 	for i, k := range keys {
@@ -128,8 +186,8 @@ func followed(t *testing.T, c cli) {
 	t.Logf("redis-cli -c: %d commands, %d redirections, every reply right", 2*len(keys), hops)
 }
 
-// movedFrom sends commands on keys of every partition to one node and counts those that it answers with MOVED: on a ring of
-// as many nodes as copies all but a nudge are served, on a larger one those of which it has no copy are not.
+// movedFrom sends commands on keys of every partition to one node, and counts the MOVED replies. On three nodes, the node redirects the
+// partitions of which it is the last replica. On more nodes, it redirects the partitions that it lacks.
 func movedFrom(t *testing.T, ring *harness.Ring, size int) {
 	t.Helper()
 	c := harness.Dial(t, ring.Nodes[1].Clients)
@@ -145,8 +203,12 @@ func movedFrom(t *testing.T, ring *harness.Ring, size int) {
 		counted, _ = strconv.Atoi(m[1]) // digits
 	}
 	t.Logf("%d of %d commands to one node were answered with MOVED; INFO errorstats counts %d", moved, partitions, counted)
-	if lacking := partitions * (size - 3) / size; moved < lacking-1 || moved > lacking+1+partitions/50 || counted < moved {
-		t.Errorf("want about %d, and as many counted", lacking)
+	want, slack := partitions*(size-3)/size, 1+partitions/50
+	if size == 3 {
+		want, slack = partitions/3, partitions/10
+	}
+	if moved < want-slack || moved > want+slack || counted < moved {
+		t.Errorf("want about %d, and as many counted", want)
 	}
 }
 

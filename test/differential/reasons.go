@@ -118,7 +118,7 @@ func deliberate() []Reason {
 		{Name: "alone", Text: "a node that is alone does what a cluster refuses: keys of several slots, databases", Parts: true, Match: func(e Exchange) bool {
 			return e.Port == Cluster && !e.Rondo.isError() && (strings.HasPrefix(e.Redis.Text, "CROSSSLOT ") || strings.HasSuffix(e.Redis.Text, " is not allowed in cluster mode"))
 		}},
-		{Name: "own-slots", Text: "on the default port of a ring, commands on all keys cover the node's own slots, because the harness has fetched a slot map", Parts: true, Rare: true, Match: func(e Exchange) bool {
+		{Name: "own-slots", Text: "on the default port of a ring, listings cover the node's own slots, because cluster clients ask every node", Parts: true, Rare: true, Match: func(e Exchange) bool {
 			return e.Port == RingDefault && onAllKeys(e.Name) && e.sameKind()
 		}},
 		{Name: "ring-mode", Text: "HELLO on the default port of a ring has the mode cluster", Match: func(e Exchange) bool {

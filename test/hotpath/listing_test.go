@@ -134,7 +134,7 @@ func TestListingReadsNoLongStrings(t *testing.T) {
 		}
 		n.wantListed(fmt.Sprintf("after %.14s", change.format), 1, 1, 7, 1000)
 	}
-	err := n.Flush(keyspace.All, 1, quorum.Choice{})
+	err := n.Flush(1, quorum.Choice{})
 	if err != nil {
 		t.Fatal(err)
 	}

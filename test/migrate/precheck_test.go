@@ -173,7 +173,6 @@ func TestCheckAgreesWithRondo(t *testing.T) {
 		return
 	}
 	ring := harness.StartRing(t, 3, harness.Options{})
-	harness.Dial(t, ring.Nodes[0].Clients).Do("CLUSTER", "SLOTS")
 	agree(ring.Nodes[0].Clients, func(r precheck.Report) []precheck.Finding { return r.DiffersInCluster }, map[string]string{
 		"SWAPDB":               "SWAPDB 1 2",
 		"Commands on all keys": "FLUSHALL; MSET a 1 b 1 c 1; DBSIZE",

@@ -161,7 +161,6 @@ func TestLateNodeKeepsItsShareOfKeys(t *testing.T) {
 			for _, m := range c.Nodes() {
 				counter := c.NewClient("counter", m)
 				counter.Port = whole.ClusterPort
-				counter.Must("CLUSTER", "SLOTS")
 				sum += whole.Number(counter.Must("DBSIZE"))
 			}
 			if sum != keys {

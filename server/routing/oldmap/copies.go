@@ -46,23 +46,6 @@ func (l *Ledger) TakeNews() []byte {
 	return l.encodeLocked(maps.Keys(l.news))
 }
 
-// Addresses returns the message with all addresses that have fetched a map, for Merge after a restart. It omits their maps, because a
-// restore changes the ids of the nodes. The message is nil unless an address was added since the call that has returned the version since.
-func (l *Ledger) Addresses(since uint64) (message []byte, version uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.mapped == since {
-		return nil, since
-	}
-	all := records{}
-	for address, client := range l.hosts {
-		if client.hasMap {
-			all.add(address, handout{})
-		}
-	}
-	return all.encode(), l.mapped
-}
-
 func (l *Ledger) encodeLocked(addresses iter.Seq[string]) []byte {
 	all := records{}
 	for address := range addresses {
@@ -72,7 +55,7 @@ func (l *Ledger) encodeLocked(addresses iter.Seq[string]) []byte {
 				all.add(address, handout{primaries: common, local: local})
 			}
 		}
-		if client.hasMap {
+		if client.latest.primaries != nil {
 			all.add(address, client.latest)
 		}
 	}
@@ -112,10 +95,6 @@ func (l *Ledger) Merge(message []byte) {
 				return
 			}
 			client := l.hostLocked(address)
-			l.markLocked(client)
-			if len(next.primaries) == 0 { // see Addresses
-				continue
-			}
 			client.receive(next)
 			if next.at > client.latest.at {
 				client.latest = next

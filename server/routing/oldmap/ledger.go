@@ -29,8 +29,6 @@ type handout struct {
 
 // host is what the clients at one IP address have done at this node.
 type host struct {
-	// hasMap says that the host has fetched a map from any node. After a restart of all nodes, the ledgers know only that.
-	hasMap  bool
 	visited int64
 	latest  handout
 	// common are the primaries that were in every map, by handout.local. The slices are never changed.
@@ -78,7 +76,6 @@ type Ledger struct {
 	hosts    map[string]*host
 	open     connections
 	news     map[string]bool // the addresses whose latest map the other nodes lack
-	mapped   uint64          // how often host.hasMap was set
 }
 
 // Track records that a connection has opened, or has fetched a map, while the node's map has this version.
@@ -101,8 +98,8 @@ func (l *Ledger) Release(c *Connection) {
 	*c = Connection{}
 }
 
-// HandOut records that a client has fetched a map. It reports whether that is the first map of the client's address.
-func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) (first bool) {
+// HandOut records that a client has fetched a map.
+func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) {
 	next := handout{Primaries(t), to.Local, nowMillis}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,25 +117,6 @@ func (l *Ledger) HandOut(to Question, t *topology.Topology, nowMillis int64) (fi
 	}
 	client.receive(next)
 	client.latest = next
-	return l.markLocked(client)
-}
-
-// markLocked sets hasMap, and reports whether it was unset.
-func (l *Ledger) markLocked(client *host) bool {
-	if client.hasMap {
-		return false
-	}
-	client.hasMap = true
-	l.mapped++
-	return true
-}
-
-// HasMap reports whether this ledger knows that an address has fetched a map.
-func (l *Ledger) HasMap(address string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	client := l.hosts[address]
-	return client != nil && client.hasMap
 }
 
 // Route records that a client has sent this node a command for a primary's slot. now is on the clock of Answer.
@@ -186,7 +164,7 @@ func (l *Ledger) hostLocked(address string) *host {
 	return l.hosts[address]
 }
 
-// evictLocked drops an address that has been idle for long. A cluster client there would count as a plain client afterwards.
+// evictLocked drops an address that has been idle for long.
 func (l *Ledger) evictLocked() {
 	victim, sampled := "", 0
 	for address, client := range l.hosts {
@@ -221,7 +199,6 @@ func (l *Ledger) report(q Question, h *redirect.History, now time.Duration) repo
 	r := report{promoted: PromotedAfter(h, l.open.oldest(q.Host, h.Map.Version))}
 	if client := l.hosts[q.Host]; client != nil {
 		r.visited, r.lacked = client.visited, client.lacked(h.Map, q.Local)
-		r.unknownMap = client.hasMap && client.latest.primaries == nil
 		r.listed = client.listed.version == h.Map.Version && now-client.listed.at >= grace // the verdict must outlast the first listing
 		if client.latest.local == q.Local {
 			r.fetched, r.primaries = client.latest.at, client.latest.primaries

@@ -72,7 +72,9 @@ func TestRecordsOutliveTheirNode(t *testing.T) {
 	c.ledgers[3].Merge(c.ledgers[2].Answer(RequestCopy(), c.histories[2], c.now))
 	c.ledgers[1], c.ledgers[2] = Ledger{}, Ledger{}
 	c.want("idle", "missing [3] unseen [3] stand-ins [1 2]")
-	c.caution = Forever
+	var older Connection
+	c.ledgers[2].Track(&older, "shared", 0)
+	c.caution = UntilClosed
 	c.want("shared", "missing [3] unseen [] stand-ins [1 2]")
 	c.want("new", "missing [] unseen [] stand-ins [1 2 3]")
 }
@@ -122,7 +124,7 @@ func TestClientsShareAnAddress(t *testing.T) {
 	c := &trio{t: t}
 	wantMissingFrom := func(host string, least Caution) {
 		t.Helper()
-		for c.caution = UntilFound; c.caution <= Forever; c.caution++ {
+		for c.caution = UntilFound; c.caution <= UntilClosed; c.caution++ {
 			if c.caution < least {
 				c.want(host, "missing [] unseen [] stand-ins [1 2 3]")
 			} else {
@@ -142,7 +144,7 @@ func TestClientsShareAnAddress(t *testing.T) {
 	c.down()
 	c.fetch("shared", 1)
 	c.now += time.Hour
-	wantMissingFrom("early", Forever+1)
+	wantMissingFrom("early", UntilClosed+1)
 	for _, least := range []Caution{UntilListed, UntilClosed} {
 		c.ledgers[3].List("shared", c.histories[3], c.now)
 		wantMissingFrom("shared", least)
@@ -151,7 +153,7 @@ func TestClientsShareAnAddress(t *testing.T) {
 	c.ledgers[2].Release(&closes)
 	wantMissingFrom("shared", UntilClosed)
 	track(&reloads, "shared")
-	wantMissingFrom("shared", Forever)
+	wantMissingFrom("shared", UntilClosed+1)
 
 	for _, conn := range []*Connection{&closes, &reloads, &early} {
 		c.ledgers[2].Release(conn)
@@ -186,7 +188,7 @@ func TestLedgerIsLimited(t *testing.T) {
 		t.Errorf("%d hosts and %d maps", len(l.hosts), len(l.handouts))
 	}
 	for i := range active {
-		if !l.HasMap(fmt.Sprint("active", i)) {
+		if l.hosts[fmt.Sprint("active", i)] == nil {
 			t.Fatal("an active address was dropped before an idle address")
 		}
 	}

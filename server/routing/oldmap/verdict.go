@@ -14,8 +14,6 @@ type Verdict struct {
 	keyspace.ClientMap
 	// Unseen are the missing primaries that no client at the same IP address has found yet.
 	Unseen []object.NodeID
-	// HasMap says that a primary knows of a map that the client's IP address has fetched.
-	HasMap bool
 }
 
 // Caution says how long a primary stays missing for an IP address after one of its clients has found that primary. Another client
@@ -27,7 +25,6 @@ const (
 	UntilFound  Caution = iota // no longer
 	UntilListed                // as UntilClosed, but only until the address has listed the primary's keys
 	UntilClosed                // until the connections that are older than the promotion have closed, or have fetched a map
-	Forever                    // as long as a ledger knows of the old map
 )
 
 // doubts reports whether a primary stays missing.
@@ -40,7 +37,7 @@ func (c Caution) doubts(node object.NodeID, reports map[object.NodeID]report) bo
 		lacked = lacked || slices.Contains(r.lacked, node)
 		olderConnection = olderConnection || slices.Contains(r.promoted, node)
 	}
-	return lacked && (olderConnection || c == Forever)
+	return lacked && olderConnection
 }
 
 // bypassed returns the primaries whose slots a cluster client sends to other nodes. A client that uses only one node has no map at all.
@@ -67,7 +64,6 @@ func Judge(primaries []object.NodeID, answers map[object.NodeID][]byte, c Cautio
 	for _, node := range primaries {
 		r := decodeReport(answers[node])
 		reports[node] = r
-		v.HasMap = v.HasMap || r.fetched != 0 || r.unknownMap
 		if r.fetched > newest.fetched {
 			newest = r
 		}

@@ -39,17 +39,9 @@ type report struct {
 	lacked    []object.NodeID // by any map that the host has fetched there
 	promoted  []object.NodeID // after the version of the host's oldest Connection
 	listed    bool            // the host has listed the node's keys under the present map, at least grace ago
-	// unknownMap says that the host has fetched a map before all nodes restarted.
-	unknownMap bool
-	omissions  []omission
-	routed     []object.NodeID // the primaries whose slots the host has lately sent to the node
+	omissions []omission
+	routed    []object.NodeID // the primaries whose slots the host has lately sent to the node
 }
-
-// The flags of a report.
-const (
-	flagListed = 1 << iota
-	flagUnknownMap
-)
 
 // omission says when any client last got a map without a node that is now a new primary.
 type omission struct {
@@ -61,10 +53,7 @@ func (r report) encode() []byte {
 	put := binary.BigEndian.AppendUint64
 	b := put(put([]byte{0}, uint64(r.visited)), uint64(r.fetched))
 	if r.listed {
-		b[0] |= flagListed
-	}
-	if r.unknownMap {
-		b[0] |= flagUnknownMap
+		b[0] = 1
 	}
 	for _, nodes := range [][]object.NodeID{r.primaries, r.lacked, r.promoted} {
 		b = appendNodes(b, nodes)
@@ -81,8 +70,7 @@ func (r report) encode() []byte {
 // decodeReport returns the zero report for a missing or malformed answer.
 func decodeReport(b []byte) report {
 	in := codec.NewReader(b, ask.ErrMalformed)
-	flags := in.Uint8()
-	r := report{listed: flags&flagListed != 0, unknownMap: flags&flagUnknownMap != 0, visited: int64(in.Uint64()), fetched: int64(in.Uint64())}
+	r := report{listed: in.Uint8() == 1, visited: int64(in.Uint64()), fetched: int64(in.Uint64())}
 	for _, nodes := range []*[]object.NodeID{&r.primaries, &r.lacked, &r.promoted} {
 		*nodes = readNodes(&in)
 	}

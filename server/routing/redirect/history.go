@@ -25,7 +25,7 @@ type loss struct {
 	change
 }
 
-// History is a slot map with the times of its changes. It is immutable.
+// History is a slot map with the times of its changes. It is immutable, except for the record that offered points to.
 type History struct {
 	Map *topology.Topology
 	// Datacenter is the history of Map.Datacenter, or nil.
@@ -39,22 +39,29 @@ type History struct {
 	started  change     // the first map
 	lacking  bool       // some member has no slots
 	roster   roster     // shared by the connections that open under this map
+	strict   bool       // see isStrict
+	offered  *offers    // shared by all histories of the node
 }
 
 // next returns the history that ends with t. h is nil for the first map.
-func (h *History) next(t *topology.Topology, now time.Duration) *History {
+func (h *History) next(t *topology.Topology, now time.Duration, offered *offers) *History {
 	if t == nil {
 		return nil
 	}
 	n := &History{Map: t, promoted: make([]change, len(t.Members)), moved: make([]change, t.Partitions())}
 	n.former = make([][]string, t.Partitions())
 	n.lacking, n.roster = len(t.Primaries()) < len(t.Members), rosterOf(t)
+	n.strict, n.offered = isStrict(t), offered
+	if len(t.Primaries()) > 1 { // another node may hand out the same map
+		n.HandOut(t)
+	}
 	present := change{t.Version, now}
 	if h == nil {
-		n.Datacenter, n.started = h.next(t.Datacenter(), now), present
+		n.Datacenter, n.started = h.next(t.Datacenter(), now, offered), present
 		return n
 	}
-	n.Datacenter, n.lastLoss, n.started = h.Datacenter.next(t.Datacenter(), now), h.lastLoss, h.started
+	n.Datacenter = h.Datacenter.next(t.Datacenter(), now, offered)
+	n.lastLoss, n.started = h.lastLoss, h.started
 	for i, m := range t.Members {
 		n.promoted[i] = present
 		if h.isPrimary(m.ID) {
@@ -152,8 +159,9 @@ func (h *History) expectsNudged(slot object.Slot, now time.Duration) bool {
 
 // Recorder keeps the history of a node's slot map. Its zero value is ready, and any goroutine may use it.
 type Recorder struct {
-	mu     sync.Mutex // held while latest is replaced
-	latest atomic.Pointer[History]
+	mu      sync.Mutex // held while latest is replaced
+	latest  atomic.Pointer[History]
+	offered offers
 }
 
 // Observe records t unless a later map is known, and returns the latest history.
@@ -165,7 +173,7 @@ func (r *Recorder) Observe(t *topology.Topology, now time.Duration) *History {
 	defer r.mu.Unlock()
 	h := r.latest.Load()
 	if h == nil || h.Map != t && h.Map.Version <= t.Version {
-		h = h.next(t, now)
+		h = h.next(t, now, &r.offered)
 		r.latest.Store(h)
 	}
 	return h

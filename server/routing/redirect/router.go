@@ -16,6 +16,7 @@ const (
 	Serve     Verdict = iota
 	NoReplica         // this node does not have the slot
 	Nudge             // the client should reload its map
+	NoMap             // no slot map has given the slot to this node, so the client follows none
 	Follow            // an earlier command on the slot was redirected
 	Refuse            // another node may have run a later command of the same pipeline, so the client must not resend this command
 )
@@ -40,10 +41,11 @@ type Attempt struct {
 
 // Command is a command on one slot.
 type Command struct {
-	Slot     object.Slot
-	Now      time.Duration
-	Batch    Batch
-	MayNudge bool
+	Slot       object.Slot
+	Now        time.Duration
+	Batch      Batch
+	MayNudge   bool
+	AnyReplica bool // the client may be using this node on purpose for the slots of other primaries
 }
 
 // Router redirects the commands of one connection. Its zero value is ready.
@@ -52,6 +54,7 @@ type Router struct {
 	began   time.Duration // of the last batch
 	partial bool          // the last batch was only a part of what the client has sent
 	nudger  nudger
+	screen  screen
 	loops   loopBreaker
 	roster  roster
 	named   bool // the client has named its library
@@ -166,6 +169,8 @@ func (r *Router) decide(h *History, c Command) (Verdict, int32) {
 	p := h.Map.Place(c.Slot)
 	own := p.Primary == h.Map.SelfIndex
 	switch {
+	case r.screen.catches(h, c, r.nudger.library):
+		return NoMap, r.raise(h, c, p.Primary)
 	case !c.MayNudge || !p.Local || !r.nudgeable():
 	case own && r.nudger.asPrimary(h, c, p.Other):
 		r.raise(h, c, p.Other)

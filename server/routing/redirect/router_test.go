@@ -22,6 +22,7 @@ type world struct {
 	now     time.Duration
 	version uint64
 	nodes   [4]*History
+	offers  [4]*offers
 	conns   [4]Router
 	dead    []int
 	mixed   bool
@@ -59,7 +60,10 @@ func (w *world) down(nodes ...int) {
 		if slices.Contains(w.dead, i) { // it starts anew
 			w.nodes[i] = nil
 		}
-		w.nodes[i] = w.nodes[i].next(t, w.now)
+		if w.nodes[i] == nil {
+			w.offers[i] = new(offers)
+		}
+		w.nodes[i] = w.nodes[i].next(t, w.now, w.offers[i])
 	}
 	w.dead = nodes
 }

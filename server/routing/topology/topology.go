@@ -65,6 +65,7 @@ type Placement struct {
 	Primary  int32 // the primary or, if no replica is alive, the first living fallback
 	Other    int32 // the first living replica on the list that is not this node
 	Local    bool  // this node is a replica, is becoming one, or was one just now
+	Spare    bool  // this node is a replica that becomes the primary only if two replicas of its datacenter fail, or all others
 	Alive    uint8 // number of living replicas
 	Replicas uint8
 }
@@ -162,7 +163,7 @@ func (t *Topology) assign(lists [][]object.NodeID, index map[object.NodeID]int32
 }
 
 func (t *Topology) placementOf(lists [][]int32, p int) Placement {
-	at := Placement{Primary: -1, Other: -1, Replicas: uint8(len(lists[p]))}
+	at := Placement{Primary: -1, Other: -1, Replicas: uint8(len(lists[p])), Spare: t.isSpare(lists[p])}
 	for _, i := range lists[p] {
 		at.Local = at.Local || i == t.SelfIndex
 		if t.Members[i].Failed {
@@ -189,6 +190,18 @@ func (t *Topology) placementOf(lists [][]int32, p int) Placement {
 		at.Primary = t.SelfIndex
 	}
 	return at
+}
+
+// isSpare returns Placement.Spare for a preference list.
+func (t *Topology) isSpare(list []int32) bool {
+	at := slices.Index(list, t.SelfIndex)
+	ahead := 0
+	for _, i := range list[:max(at, 0)] {
+		if t.Members[i].DC == t.Members[t.SelfIndex].DC {
+			ahead++
+		}
+	}
+	return ahead >= 2 || ahead == 1 && len(list) == 2
 }
 
 // displaces reports whether a living member is chosen in place of an earlier member of the list, which is -1 if there is none.
@@ -244,6 +257,11 @@ func (t *Topology) Alive() (n int) {
 		}
 	}
 	return n
+}
+
+// Healthy reports whether no member is unreachable, sick or cut off. Each partition's primary is then the first node of its list.
+func (t *Topology) Healthy() bool {
+	return !slices.ContainsFunc(t.Members, func(m Member) bool { return m.Failed || m.avoided() })
 }
 
 // Nodes returns the members for which a condition holds.

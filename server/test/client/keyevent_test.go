@@ -116,7 +116,6 @@ func TestEventsOfARing(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3, func(o *server.Options) { o.Settings.KeyEvents = "KA" })
 		whole := w.Servers[0].DialForward()
 		whole.Do("PSUBSCRIBE", "__key*")
-		w.Servers[0].FetchMap()
 		var own []*servertest.Client
 		for _, r := range w.Servers {
 			c := r.DialCluster()

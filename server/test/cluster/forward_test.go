@@ -63,7 +63,6 @@ func TestPipelinesOverNodes(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		w.Servers[0].FetchMap()
 		var own int64
 		for _, r := range w.Servers {
 			own += r.DialCluster().Do("DBSIZE").Int

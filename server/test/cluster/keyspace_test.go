@@ -128,7 +128,6 @@ func TestScanWhileANodeReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 90
 		w := servertest.NewCluster(t, 3, 3)
-		w.Servers[0].FetchMap()
 		writer := w.Servers[0].DialForward()
 		for i := range keys {
 			writer.Want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")

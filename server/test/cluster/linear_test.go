@@ -475,7 +475,7 @@ func TestOnlyDivisibleTransactionsAreSynced(t *testing.T) {
 		run := func(pipeline string, want bool) {
 			t.Helper()
 			for node, s := range w.Servers {
-				c, commands := s.DialCluster(), strings.Split(pipeline, " | ")
+				c, commands := dialAnyReplica(s), strings.Split(pipeline, " | ")
 				var request []byte
 				for _, words := range commands {
 					request = append(request, servertest.Encode(strings.Fields(words)...)...)

@@ -132,7 +132,10 @@ func TestSlotsDoNotShow(t *testing.T) {
 	}{{"standalone", "QUORUM", 5}, {"cluster", "QUORUM", 3}, {"standalone", "LINEAR", 5}, {"standalone", "ALL", 3}} {
 		servertest.RunVirtual(t, c.mode+"/"+c.level, func(t *testing.T) {
 			r := servertest.NewClusterWithLayout(t, server.LayoutOf([]uint8{1}), c.nodes, 3).Servers[0]
-			twin, client := servertest.NewServer(t).DialCluster(), r.Dial(map[string]string{"cluster": r.ClusterAddr, "standalone": r.ForwardAddr}[c.mode])
+			twin, client := servertest.NewServer(t).DialCluster(), r.DialForward()
+			if c.mode == "cluster" {
+				client = dialAnyReplica(r)
+			}
 			client.Want("OK", "CONSISTENCY", c.level)
 			for line := range strings.Lines(strings.TrimSpace(overSlots)) {
 				words := strings.Fields(line)

@@ -210,7 +210,6 @@ func TestReadsAvoidASickNode(t *testing.T) {
 		if asked.Load() > 0 {
 			t.Fatal("reads ask the sick node")
 		}
-		w.Servers[0].FetchMap()
 		var own [3]int // cluster clients add up the keys of the nodes in their map
 		for _, key := range keys {
 			own[w.Topologies[0].Topology().Place(command.Layout(0).Slot(object.KeyRef{Name: []byte(key)})).Primary]++

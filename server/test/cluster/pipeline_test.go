@@ -115,8 +115,8 @@ func TestPipelineStages(t *testing.T) {
 			"CONSISTENCY ORDER off; INCR a; GET b; RPUSH l 1; GET a":                   "[3 1]",
 			strings.Repeat("EVAL "+incrComputed+" 1 {t} a; ", 9) + "PING":              "[1]",
 		} {
-			for _, port := range []string{w.Servers[0].ForwardAddr, w.Servers[0].ClusterAddr} {
-				replies := w.Servers[0].Dial(port).Pipelined(commands)
+			for _, c := range []*servertest.Client{w.Servers[0].DialForward(), dialAnyReplica(w.Servers[0])} {
+				replies := c.Pipelined(commands)
 				mu.Lock()
 				if fmt.Sprint(stages) != want || strings.Contains("; "+replies, "; -") {
 					t.Errorf("%s: stages %v, want %s; replies %s", commands, stages, want, replies)

@@ -154,7 +154,6 @@ func TestScopes(t *testing.T) {
 			all.Want("OK", "AT", "ALL", "SET", strconv.Itoa(i), "v")
 		}
 		all.Want(":90", "DBSIZE")
-		r.FetchMap()
 		if n := own.Do("DBSIZE").Int; n == 0 || n >= 90 {
 			t.Errorf("the cluster port counts %d of 90 keys, want only those of its slots", n)
 		}
@@ -327,4 +326,11 @@ func TestUnknownMember(t *testing.T) {
 	c := threeNodes(t)
 	c.Want("-ERR Unknown node foo", "CLUSTER", "COUNT-FAILURE-REPORTS", "foo")
 	c.WantPrefix(":", "CLUSTER", "COUNT-FAILURE-REPORTS", topology.ClientNodeID(3))
+}
+
+// dialAnyReplica connects to the cluster port as a client that is served every key of which the node has a replica.
+func dialAnyReplica(r *servertest.Server) *servertest.Client {
+	c := r.DialCluster()
+	c.Want("OK", "READONLY")
+	return c
 }

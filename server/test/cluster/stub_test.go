@@ -9,7 +9,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
-	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/server"
@@ -74,9 +73,9 @@ func (n *stubNode) Finish(cs []*cluster.Call) {
 	n.Node.Finish(well)
 }
 
-func (n *stubNode) Flush(scope keyspace.Scope, db int, level quorum.Choice) error {
+func (n *stubNode) Flush(db int, level quorum.Choice) error {
 	n.flush = level
-	return n.Node.Flush(scope, db, level)
+	return n.Node.Flush(db, level)
 }
 
 // last returns the last call that the node saw.
