@@ -55,8 +55,9 @@ func (s *session) coalesce(cmds [][][]byte) int {
 
 // mayJoin reports whether commands have to be looked at only for what they do with keys.
 func (s *session) mayJoin() bool {
+	served := !s.atReplica() && !s.out.gone && !s.exec.Topology.Disputed.Has(s.db)
 	return s.login.Authenticated() && !s.login.Unconfirmed() && s.reply == replyOn && !s.tx.open && s.exec.Tracking == nil && !s.out.box.IsOpen() &&
-		!s.atReplica() && !s.out.gone && !s.srv.monitors.Active() && !s.exec.Topology.Disputed.Has(s.db)
+		served && !s.srv.monitors.Active()
 }
 
 func sameKey(a, b [][]byte) bool { return len(a) > 1 && len(b) > 1 && bytes.Equal(a[1], b[1]) }
