@@ -26,6 +26,8 @@ const quietPoll = 2 * time.Millisecond
 type pauseSet struct {
 	mu   sync.Mutex // held while the partitions learn of a change
 	open []*Pause
+
+	fence Fence
 }
 
 // Pause keeps a node from writing at QUORUM and above, for a backup or a snapshot: see dynamo.Partition.Pause. One goroutine uses it.

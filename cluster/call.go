@@ -99,6 +99,10 @@ func (n *Node) Start(c *Call) {
 		c.end(ErrTimeUnconfirmed)
 		return
 	}
+	if err := n.pauses.fence.refusal(c); err != nil {
+		c.end(err)
+		return
+	}
 	if c.Multi == nil && c.MultiRead == nil {
 		c.machine.Start(now)
 		return
@@ -134,6 +138,7 @@ func (n *Node) Finish(calls []*Call) {
 	if multi != nil {
 		multi.finish(n)
 	}
+	n.pauses.fence.withhold(calls)
 	if n.evictor.Behind() && slices.ContainsFunc(calls, func(c *Call) bool { return c.Write && !c.Aside }) {
 		n.evictor.Throttle()
 	}

@@ -21,7 +21,7 @@ type RestoreRequest struct {
 	ID      string      `json:"id,omitempty"`      // from the reply to RestoreBegin
 	Name    string      `json:"name,omitempty"`    // of the backup
 	From    string      `json:"from,omitempty"`    // the repository; empty: the setting backup.to
-	Replace bool        `json:"replace,omitempty"` // the ring may have keys
+	Replace bool        `json:"replace,omitempty"` // the ring may have keys; for RestoreBegin and RestoreFinish
 	Rename  bool        `json:"rename,omitempty"`  // the backup may be of another cluster.name
 	Reshape bool        `json:"reshape,omitempty"` // merge the members even if there is one for each node
 

@@ -7,7 +7,7 @@
 //
 //   - No node switches unless all members were ready a moment before.
 //   - Until it switches, a node's store is untouched.
-//   - A ring that has keys is replaced only on request.
+//   - A ring that has keys is replaced only on request. Otherwise no write is acknowledged between the last check and the switch.
 //   - A restore undoes no change that the running cluster has made to its users, settings or functions.
 //   - A restore to the latest time loses no write that the cluster had before the request.
 //

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
 	"github.com/rondokv/rondo/cluster/member"
@@ -21,7 +22,8 @@ import (
 // Lead takes a step on all members. For adminapi.RestoreBegin, req.From must name the repository. After an error no node has switched.
 // Call RestartIfSwitching once the reply has been sent.
 func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (adminapi.RestoreStatus, error) {
-	if core, _ := r.o.Serving(); core == nil {
+	core, _ := r.o.Serving()
+	if core == nil {
 		return adminapi.RestoreStatus{}, errors.New("this node is starting: wait with rondo admin ring wait --healthy")
 	}
 	switch req.Step {
@@ -34,7 +36,8 @@ func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (admin
 		p := r.askAll(order{Step: stepCheck, ID: req.ID})
 		return p, failure(p)
 	case adminapi.RestoreSwitch:
-		if err := failure(r.askAll(order{Step: stepCheck, ID: req.ID})); err != nil {
+		if err := r.fenceAndCheck(req.ID); err != nil {
+			r.askAll(order{Step: stepUnfence, ID: req.ID})
 			return adminapi.RestoreStatus{}, err
 		}
 		return r.askAll(order{Step: stepSwitch, ID: req.ID}), nil
@@ -45,9 +48,24 @@ func (r *Restorer) Lead(ctx context.Context, req adminapi.RestoreRequest) (admin
 		}
 		return p, nil // each line says that the restore was cancelled
 	case adminapi.RestoreFinish:
-		return r.finish()
+		return r.finish(core, req.Replace)
 	}
 	return adminapi.RestoreStatus{}, fmt.Errorf("unknown step %q", req.Step)
+}
+
+// fenceAndCheck returns nil if all members may switch now. Any member can store a key on another member, so no member checks before all
+// have closed their fences.
+func (r *Restorer) fenceAndCheck(id string) error {
+	began := time.Now()
+	for _, step := range []step{stepFence, stepCheck} {
+		if err := failure(r.askAll(order{Step: step, ID: id})); err != nil {
+			return err
+		}
+	}
+	if time.Since(began) > fenceLease-ask.Timeout { // a fence could open while other members switch
+		return errors.New("the last check of the nodes has taken too long: restore again")
+	}
+	return nil
 }
 
 var errChanging = errors.New("the ring is being changed: wait with rondo admin ring wait --healthy")

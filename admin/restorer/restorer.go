@@ -15,6 +15,7 @@ import (
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/ring/founding"
+	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/stdx"
@@ -55,10 +56,11 @@ type Restorer struct {
 	o       Options
 	restart sync.Once
 
-	steps   stdx.LongMutex // held during a step; guards the next three fields
+	steps   stdx.LongMutex // held during a step; guards the next four fields
 	cancel  context.CancelFunc
 	working sync.WaitGroup
 	closed  bool
+	fence   leasedFence
 
 	mu   sync.Mutex
 	last order // the last stepPrepare, stepMerge or stepReplay
@@ -66,13 +68,18 @@ type Restorer struct {
 }
 
 // New returns a Restorer. Close it before the node's store.
-func New(o Options) *Restorer { return &Restorer{o: o, cancel: func() {}} }
+func New(o Options) *Restorer {
+	r := &Restorer{o: o, cancel: func() {}}
+	r.fence.steps = &r.steps
+	return r
+}
 
 // Close cancels a download, and waits for it.
 func (r *Restorer) Close() {
 	r.steps.Lock()
 	defer r.steps.Unlock()
 	r.closed = true
+	r.fence.keep()
 	r.stopWork()
 }
 
@@ -90,6 +97,8 @@ const (
 	stepMerge   step = "merge"   // begin to merge the node's share from all members
 	stepReplay  step = "replay"  // stepMerge with a Point
 	stepPoll    step = "poll"
+	stepFence   step = "fence" // refuse writes, unless the restore may replace keys
+	stepUnfence step = "unfence"
 	stepCheck   step = "check" // say whether the node may switch
 	stepSwitch  step = "switch"
 	stepCancel  step = "cancel"
@@ -176,6 +185,7 @@ func (r *Restorer) take(o order) error {
 	case o.Step == stepPrepare || o.Step == stepMerge || o.Step == stepReplay:
 		return r.prepare(o)
 	case o.Step == stepCancel && (o.ID == "" || last.ID == "" || o.ID == last.ID):
+		r.fence.open()
 		r.stopWork()
 		r.update(func(l *adminapi.NodeRestore) { l.Stage, l.Error = adminapi.RestoreFailed, "the restore was cancelled" })
 		return r.o.Standby.Discard()
@@ -185,12 +195,37 @@ func (r *Restorer) take(o order) error {
 		return nil
 	case line.Stage != adminapi.RestoreReady:
 		return errors.New("the node is still downloading")
+	case o.Step == stepFence:
+		if !last.Replace {
+			r.fence.close(core.Fence())
+		}
+		return nil
+	case o.Step == stepUnfence:
+		r.fence.open()
+		return nil
 	case o.Step == stepCheck:
-		return r.allows(last)
+		return r.check(core, last)
+	case o.Step == stepSwitch && !last.Replace && !r.fence.closed():
+		return errors.New("the node has accepted writes again, because the switch came late")
 	case o.Step == stepSwitch:
 		return r.choose()
 	}
 	return fmt.Errorf("unknown step %q", o.Step)
+}
+
+// check is allows. Behind the fence it also finds the keys of transactions that were acknowledged before their rows were stored.
+func (r *Restorer) check(core *cluster.Node, o order) error {
+	if r.fence.closed() {
+		ctx, cancel := context.WithTimeout(context.Background(), ask.Timeout)
+		defer cancel()
+		unreachable, err := core.SettleTransactions(ctx)
+		if err != nil {
+			return fmt.Errorf("look for keys: %w", err)
+		} else if unreachable > 0 {
+			return fmt.Errorf("look for keys: %d partitions have no majority", unreachable)
+		}
+	}
+	return r.allows(o)
 }
 
 // allows returns why this node's data may not be replaced now; nil if it may.
@@ -199,7 +234,16 @@ func (r *Restorer) allows(o order) error {
 	if m != nil && uint64(m.View().Document.Epoch) != o.Epoch {
 		return errors.New("the ring has changed meanwhile")
 	}
-	for db := 0; db < object.DBCount && !o.Replace; db++ {
+	if !o.Replace {
+		if err := requireEmpty(core); err != nil {
+			return err
+		}
+	}
+	return r.o.Obstacle()
+}
+
+func requireEmpty(core *cluster.Node) error {
+	for db := range object.DBCount {
 		found, err := core.Keyspace().Stores(uint8(db))
 		if err != nil {
 			return fmt.Errorf("look for keys: %w", err)
@@ -208,7 +252,7 @@ func (r *Restorer) allows(o order) error {
 			return errors.New("the cluster has keys, which the restore would delete. If that is intended, add --replace")
 		}
 	}
-	return r.o.Obstacle()
+	return nil
 }
 
 // prepare begins the download, in place of any earlier restore.
@@ -286,16 +330,26 @@ func (r *Restorer) progress(done, all int64) {
 // choose makes the next start use the prepared store. REQUIRES: r.steps is held.
 func (r *Restorer) choose() error {
 	if err := r.o.Choose(); err != nil {
+		r.fence.open()
 		return err
 	}
+	r.fence.keep()
 	r.update(func(l *adminapi.NodeRestore) { l.Stage = adminapi.RestoreSwitching })
 	return nil
 }
 
-// finish switches this node alone, to the store that it has prepared, perhaps before a restart.
-func (r *Restorer) finish() (adminapi.RestoreStatus, error) {
+// finish switches this node alone, to the store that it has prepared, perhaps before a restart. The node may have got keys since its
+// check, so it checks again.
+func (r *Restorer) finish(core *cluster.Node, replace bool) (adminapi.RestoreStatus, error) {
 	r.steps.Lock()
 	defer r.steps.Unlock()
+	if last, present := r.state(); !replace && !last.Replace && present.Stage != adminapi.RestoreSwitching {
+		r.fence.close(core.Fence())
+		if err := requireEmpty(core); err != nil {
+			r.fence.open()
+			return adminapi.RestoreStatus{}, err
+		}
+	}
 	line := adminapi.NodeRestore{Node: member.HexID(r.o.Self), Client: r.o.Client, Stage: adminapi.RestoreSwitching}
 	return adminapi.RestoreStatus{Nodes: []adminapi.NodeRestore{line}}, r.choose()
 }

@@ -95,7 +95,7 @@ func (s *site) noDownloads() {
 func (s *site) refuseRestores() {
 	s.adminRestore(0, "monday").expect(1, "the cluster has keys", "--replace")
 	s.adminRestore(0, "sunday", "--replace").expect(1, `no backup named "sunday"`)
-	s.adminRestore(0, "--finish").expect(1, "no prepared restore")
+	s.adminRestore(0, "--finish", "--replace").expect(1, "no prepared restore")
 	key, _ := s.largestFile()
 	s.flipByte(key)
 	s.adminRestore(1, "monday", "--replace").expect(1, "is damaged", "The cluster is unchanged")
@@ -132,8 +132,9 @@ func (s *site) finishOneByOne() {
 	s.adminRestore(0, "monday", "--replace").expect(1, s.nodes[2].Clients, "A restore needs all nodes")
 	s.do("after", "GET", "when")
 	s.nodes[2].Start()
+	s.adminRestore(2, "--finish").expect(1, "has keys", "--replace") // the restart has made it forget that flag
 	for i := range s.nodes {
-		s.adminRestore(i, "--finish").expect(0)
+		s.adminRestore(i, "--finish", "--replace").expect(0)
 	}
 	s.await("the restored ring serves", func() bool {
 		c, err := harness.Connect(s.nodes[2].Forward)

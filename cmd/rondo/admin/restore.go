@@ -42,9 +42,10 @@ If the command fails or is interrupted before that, the cluster is unchanged.`,
 			case (cancel || finish) == (len(args) == 1 || req.At != nil):
 				return errors.New(`name a backup, such as "latest", or a time with --at, or else give --cancel or --finish`)
 			case cancel:
-				return r.single(cmd.Context(), adminapi.RestoreCancel, "The downloaded data is deleted.\n")
+				return r.single(cmd.Context(), adminapi.RestoreRequest{Step: adminapi.RestoreCancel}, "The downloaded data is deleted.\n")
 			case finish:
-				return r.single(cmd.Context(), adminapi.RestoreFinish, "The node restarts on the restored data.\n")
+				req.Step = adminapi.RestoreFinish
+				return r.single(cmd.Context(), req, "The node restarts on the restored data.\n")
 			}
 			req.Step, req.Name = adminapi.RestoreBegin, strings.Join(args, "")
 			return r.run(cmd.Context(), req)
@@ -76,8 +77,8 @@ func (r *ringRestore) post(ctx context.Context, req adminapi.RestoreRequest) (*a
 	return decode[adminapi.RestoreStatus](r.client().Post(ctx, "/admin/restore", req))
 }
 
-func (r *ringRestore) single(ctx context.Context, step adminapi.RestoreStep, done string) error {
-	_, body, err := r.post(ctx, adminapi.RestoreRequest{Step: step})
+func (r *ringRestore) single(ctx context.Context, req adminapi.RestoreRequest, done string) error {
+	_, body, err := r.post(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -134,13 +135,15 @@ func (r *ringRestore) run(ctx context.Context, req adminapi.RestoreRequest) erro
 		return errors.Join(err, r.print(append(body, '\n'), "The backup can be restored. The cluster is unchanged, because of --dry-run.\n"))
 	}
 	switched, _, err := r.post(context.WithoutCancel(ctx), adminapi.RestoreRequest{Step: adminapi.RestoreSwitch})
-	if err != nil {
+	if adminapi.CodeOf(err) == adminapi.CodeRefused {
+		return r.giveUp(ctx, err)
+	} else if err != nil {
 		// The nodes may have switched, so their downloads must stay.
-		return fmt.Errorf("%w\nSome nodes may have switched. %s", err, finishAdvice)
+		return fmt.Errorf("%w\nSome nodes may have switched. %s", err, finishAdvice(req))
 	}
 	for _, l := range switched.Nodes {
 		if l.Stage != adminapi.RestoreSwitching {
-			return fmt.Errorf("node %s may have missed the switch: %s. %s", l.Client, l.Error, finishAdvice)
+			return fmt.Errorf("node %s may have missed the switch: %s. %s", l.Client, l.Error, finishAdvice(req))
 		}
 	}
 	if err := r.awaitRestart(ctx, p.Nodes); err != nil {
@@ -162,8 +165,14 @@ func addNodeWarnings(p *adminapi.RestoreStatus) []string {
 	return p.Warnings[before:]
 }
 
-const finishAdvice = "For each node that still has its old id in rondo admin node list, run: rondo admin restore --finish --addr NODE. " +
-	"Then start any node that has stopped"
+func finishAdvice(req adminapi.RestoreRequest) string {
+	flags := "--finish"
+	if req.Replace {
+		flags += " --replace"
+	}
+	return "For each node that still has its old id in rondo admin node list, run: rondo admin restore " + flags + " --addr NODE. " +
+		"Then start any node that has stopped"
+}
 
 // download follows the nodes until all are ready.
 func (r *ringRestore) download(ctx context.Context) ([]adminapi.NodeRestore, error) {
