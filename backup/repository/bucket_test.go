@@ -257,3 +257,20 @@ func TestPruneDeletesTheSegmentsOfSeveralNodesAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestPruneDeletesTheOldSegmentsOfANodeWithoutReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, r := t.Context(), inMemory()
+		c := newNamesake(t, r, "a", 1)
+		must(r.PutSegment(ctx, "a", archive.Segment{Node: 2, Number: 1}, []byte("of a former member")))
+		time.Sleep(time.Hour)
+		c.save("base")
+		must(r.PutSegment(ctx, "a", archive.Segment{Node: 3, Number: 1}, []byte("of a member that has yet to report")))
+		time.Sleep(time.Hour)
+		c.upload("")
+		must(r.Prune(ctx, Policy{}))
+		if left := storetest.Keys(r.store, segmentsDir); len(left) != 1 || !strings.Contains(left[0], "/"+hexID(3)+"/") {
+			t.Errorf("%q are left", left)
+		}
+	})
+}

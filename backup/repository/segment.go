@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -159,8 +160,21 @@ func (r *Repository) addUnusedSegments(ctx context.Context, plan *prunePlan, a *
 	}
 	plan.segments = append(plan.segments, found...)
 	return each(ctx, found, func(ctx context.Context, u *unusedSegments) (err error) {
-		u.firstKept, err = a.firstKept(ctx, u.stream, from)
-		return err
+		if a.knows(u.node) {
+			u.firstKept, err = a.firstKept(ctx, u.stream, from)
+			return err
+		}
+		// No restore reads these segments. The node may have joined a moment ago, and then has no segment from before the kept backups.
+		u.firstKept = math.MaxUint64
+		u.storedBefore = slices.MinFunc([]time.Time{now, TimeOf(from)}, time.Time.Compare).Add(-unclaimedAge)
+		return nil
+	})
+}
+
+// knows reports whether a report names a node, as a member or for its segments.
+func (a *Archive) knows(node object.NodeID) bool {
+	return a.timeline.Segments[node] > 0 || slices.ContainsFunc(a.reports, func(report *archive.Report) bool {
+		return slices.Contains(reportedNodes(report), node)
 	})
 }
 

@@ -91,7 +91,8 @@ func TestExpired(t *testing.T) {
 
 // TestClockJumpExpiresNoBackup lets the clock jump, and perhaps return. The true window must stay restorable, and the old backups must expire.
 func TestClockJumpExpiresNoBackup(t *testing.T) {
-	const keep, jumpAt, century = 48, 100, 100 * 365 * 24
+	const keep, jumpAt = 48, 100
+	const century = 100 * 365 * 24
 	for _, every := range []time.Duration{0, 6 * time.Hour, 24 * time.Hour} {
 		for _, jump := range []int{0, 3, 40, 9000, century, -40, -9000} {
 			for _, returnAt := range []int{110, 200, 9999} {
