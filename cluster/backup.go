@@ -27,7 +27,7 @@ type pauseSet struct {
 	mu   sync.Mutex // held while the partitions learn of a change
 	open []*Pause
 
-	fence Fence
+	fence Fence // the pause of a restore, which refuses writes instead of delaying them
 }
 
 // Pause keeps a node from writing at QUORUM and above, for a backup or a snapshot: see dynamo.Partition.Pause. One goroutine uses it.
