@@ -3,7 +3,10 @@
 package upgrade
 
 import (
+	"slices"
 	"testing"
+
+	"github.com/rondokv/rondo/test/harness"
 )
 
 // A cluster keeps its settings, users and large documents. It starts although it has stored a setting that this build lacks.
@@ -28,4 +31,29 @@ func TestSettingsSurviveUpgrade(t *testing.T) {
 	wantReply(t, first, "+OK", "CONFIG", "SET", "keyspaces", "[{prefix: a, level: ONE}]")
 	wantReply(t, first, "+OK", "CONFIG", "UNSET", "plain-transactions")
 	editDocuments(t, ring, documents)
+}
+
+// The nodes of 0.9 have different logins. The node with the oldest file is upgraded last.
+func TestUpgradeMergesLogins(t *testing.T) {
+	t.Parallel()
+	ring := startLastRelease(t, 3)
+	early, late := ring.Nodes[:2], ring.Nodes[2]
+	stopAll(ring.Nodes)
+	early[0].Options.Flags = append(slices.Clone(early[0].Options.Flags), "--users", "[{name: ops, password: o}]")
+	early[1].Options.Flags = append(slices.Clone(early[1].Options.Flags), "--requirepass", "new", "--users", "[{name: app, password: a}]")
+	late.Options.Flags = append(slices.Clone(late.Options.Flags), "--requirepass", "old", "--users", "[{name: intern, password: i}]")
+	harness.StartAll(ring.Nodes...)
+	stopAll(ring.Nodes)
+
+	startWith("", early...)
+	early[0].AwaitLog("this node uses the cluster's users and passwords")
+	late.Upgrade()
+	for _, n := range ring.Nodes {
+		wantReply(t, n, "-NOAUTH", "GET", "key")
+		wantReply(t, n, "+OK", "AUTH", "new")
+		wantReply(t, n, "+OK", "AUTH", "app", "a")
+		wantReply(t, n, "+OK", "AUTH", "ops", "o")
+		wantReply(t, n, "-WRONGPASS", "AUTH", "old")
+		wantReply(t, n, "-WRONGPASS", "AUTH", "intern", "i")
+	}
 }
