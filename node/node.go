@@ -479,6 +479,8 @@ type Info struct {
 	Replicas, Configured    int            // the effective and the configured number of replicas
 	Ring                    *ring.Document // nil if the node cannot be joined
 	Settings                conf.Config    // the values in force
+	// NeedsPassword and DefaultUserOff describe the default user that is in force, which may differ from that of Settings.
+	NeedsPassword, DefaultUserOff bool
 }
 
 // Info returns the addresses and the ring of the node.
@@ -486,6 +488,9 @@ func (n *Node) Info() Info {
 	i := Info{Clients: n.clients, Forward: n.forward, Admin: n.admin, Advertise: n.advertise, Replicas: n.replicas, Configured: n.configured}
 	i.Sentinel, i.Master = n.sentinel.address, n.sentinel.name
 	i.Settings = *n.settings.current()
+	user := n.settings.logins.defaultUser(n.catalog.Snapshot())
+	i.NeedsPassword = !user.NoPass
+	i.DefaultUserOff = user.Off
 	i.AdminTLS = n.settings.clientCerts != nil
 	if n.members != nil {
 		i.Ring = n.members.View().Document

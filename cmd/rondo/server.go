@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -145,18 +144,16 @@ func welcome(info node.Info) string {
 	if cfg.TLSRequired {
 		options += " --tls --cacert ca.crt"
 	}
-	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", options+cliLogin(cfg), cliAddress(info.Clients))
+	fmt.Fprintf(&b, "Try next: redis-cli%s%s set hello world\n", options+cliLogin(info), cliAddress(info.Clients))
 	return b.String()
 }
 
 // cliLogin returns the options with which redis-cli logs in. It asks for the password, so that the banner shows none.
-func cliLogin(cfg conf.Config) string {
-	users := cfg.UserList()
-	i := slices.IndexFunc(users, func(u conf.User) bool { return u.Name == "default" })
+func cliLogin(info node.Info) string {
 	switch {
-	case i >= 0 && users[i].Off:
+	case info.DefaultUserOff:
 		return " --user NAME --askpass"
-	case cfg.RequirePass != "":
+	case info.NeedsPassword:
 		return " --askpass"
 	}
 	return ""

@@ -36,12 +36,14 @@ func TestReloadSeesWhatTheNextStartWould(t *testing.T) {
 }
 
 func TestBannerLogsIn(t *testing.T) {
-	for want, cfg := range map[string]conf.Config{
+	for want, info := range map[string]node.Info{
 		"redis-cli -p 6379":                       {},
-		"redis-cli --askpass -p 6379":             {RequirePass: "hunter2"},
-		"redis-cli --user NAME --askpass -p 6379": {RequirePass: "hunter2", Users: "[{name: default, off: yes}]"},
+		"redis-cli --askpass -p 6379":             {NeedsPassword: true},
+		"redis-cli --user NAME --askpass -p 6379": {NeedsPassword: true, DefaultUserOff: true},
 	} {
-		got := welcome(node.Info{Clients: "127.0.0.1:6379", Settings: cfg})
+		info.Clients = "127.0.0.1:6379"
+		info.Settings.RequirePass = "hunter2"
+		got := welcome(info)
 		if !strings.Contains(got, "Try next: "+want) || strings.Contains(got, "hunter2") {
 			t.Errorf("want %s:\n%s", want, got)
 		}
