@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -331,6 +333,69 @@ func TestWrongInventoryIsRebuilt(t *testing.T) {
 			wantExactIndex(t, b.node, name)
 		})
 	}
+}
+
+func TestFilterOfCounters(t *testing.T) {
+	const counter, other = "hits:00000x", "page:00000x"
+	synctest.Test(t, func(t *testing.T) {
+		b := start(t, newHeldStore(), 0)
+		defer func() { b.node.Close() }()
+		partition := b.node.view.PartitionOf(slotOf(counter))
+		state := object.AppendSideKey(nil, object.SpaceCounts, b.node.view.FirstSlot(partition))
+		restart := func(ws ...object.Write) {
+			b.node.Close()
+			if _, err := b.store.Apply(ws); err != nil {
+				t.Fatal(err)
+			}
+			b = start(t, b.store, b.node.Latest())
+			synctest.Wait()
+		}
+		audit := func(meanwhile func()) {
+			if _, err := b.node.counter.Check(t.Context(), partition, func(int) { meanwhile() }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		add := func() {
+			c, _ := b.call(counter, true, func(m *object.Mutation, _ *object.Input) { m.Add(0, 1) })
+			b.run(c)
+		}
+		want := func(when string, names ...string) {
+			t.Helper()
+			filter := b.node.counter.Inventory(partition).Counters()
+			for _, name := range []string{counter, other} {
+				if has := filter.MayHave([]byte(name)); has != slices.Contains(names, name) {
+					t.Errorf("%s, the filter has %s: %v", when, name, has)
+				}
+			}
+		}
+		b.set(0, counter, "1", 0)
+		want("after a SET")
+		add()
+		want("after an increment", counter)
+		restart()
+		want("after a restart", counter)
+		restart(object.Write{Key: state, Row: []byte("garbage")})
+		want("after a scan", counter)
+
+		old := make([]byte, 5)
+		restart(object.Write{Key: state, Row: binary.BigEndian.AppendUint32(old, crc32.Checksum(old, crc32.MakeTable(crc32.Castagnoli)))})
+		want("with a state of format 16", counter, other)
+		audit(func() {})
+		want("after an audit", counter)
+		b.del(counter)
+		audit(func() {})
+		want("after an audit without counters")
+
+		add()
+		b.del(counter)
+		slots := b.node.view.FirstSlot(partition+1) - b.node.view.FirstSlot(partition)
+		audit(func() {
+			if slots--; slots == 0 {
+				add()
+			}
+		})
+		want("after an increment behind the audit", counter)
+	})
 }
 
 // A string row has an expiry in its bytes, but needs no entry. It must not outlive a flushed key whose expiry is dropped.

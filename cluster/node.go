@@ -263,6 +263,7 @@ func (n *Node) openPartitions(ctx context.Context, o *Options) {
 	opts := n.coreOptions(o)
 	keepsSiblings := o.Rules.KeepsSiblings
 	n.warmer.Defers = func(name []byte) bool { return n.counter.Defers() && !keepsSiblings(name) }
+	n.warmer.MayReset = n.counter.MayReset
 	o.Engine.UseHeads(func(at int64) bool { return at <= n.NowMillis()+expiry.Skew.Milliseconds() })
 	n.coordinator = newCoordinator(ctx, n, opts)
 	if opts.NoHints {

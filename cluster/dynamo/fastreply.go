@@ -118,9 +118,9 @@ func mergeRow(f *FastPath, en *local.Env, m *wire.Write) bool {
 	if rows.DecodeInto(theirs, row) != nil {
 		return false
 	}
-	s.Overwritten = local.OverwrittenBy(m, f.theirs[:])
+	s.Superseded = local.OverwrittenBy(m, f.theirs[:])
 	k := loadOwn(f, en, m.Slot, row.Ref, theirs.Row.Tombstone)
-	s.Overwritten = 0
+	s.Superseded = 0
 	if k == nil {
 		return false
 	}

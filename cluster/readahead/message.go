@@ -205,7 +205,7 @@ func (w *Warmer) WaitForMultiStep(m *wire.MultiStep) []KeyRanges {
 			r.addMerged(step.Slot, step.Entry.Rows, wire.ReasonClient)
 		}
 		for _, k := range step.Keys {
-			if m.Unread && w.Defers(k.Ref.Name) {
+			if m.Unread && w.LeavesUnread(step.Slot, k.Ref.Name) {
 				continue
 			}
 			r.AddKeyRow(step.Slot, k.Ref, step.Kind == wire.SlotOverwrite)

@@ -44,8 +44,10 @@ const (
 
 // Warmer brings the rows of operations into memory. It is safe for concurrent use.
 type Warmer struct {
-	// Defers reports whether an overwrite of a key leaves the former row unread at present. It may be replaced before any call.
+	// Defers reports whether the merge of an overwrite leaves the former row of a key unread at present. It may be replaced before any call.
 	Defers func(name []byte) bool
+	// MayReset reports whether the writer of an overwrite reads a key all the same. It must be set if Defers is replaced.
+	MayReset func(slot object.Slot, name []byte) bool
 
 	disk     Disk
 	secret   object.Secret
@@ -61,6 +63,11 @@ type Warmer struct {
 // New returns a Warmer.
 func New(disk Disk, secret object.Secret) *Warmer {
 	return &Warmer{disk: disk, secret: secret, Defers: func([]byte) bool { return false }}
+}
+
+// LeavesUnread reports whether the writer of an overwrite leaves the former row of a key unread at present.
+func (w *Warmer) LeavesUnread(slot object.Slot, name []byte) bool {
+	return w.Defers(name) && !w.MayReset(slot, name)
 }
 
 // Rehearse fetches the rows of a Read, or those of a Forward with its parsed op. It may wait for the partition's mutex.
@@ -326,13 +333,14 @@ func (r *Rows) pending() bool { return len(r.keys) > 0 || r.span.Lo != nil || r.
 func (r *Rows) AddOp(op request.Op, slotOf func(object.KeyRef) object.Slot) {
 	reads := op.Reads()
 	for _, ref := range reads.Keys {
-		if reads.OnlyOverwrites() && r.warmer.Defers(ref.Name) {
+		slot := slotOf(ref)
+		if reads.OnlyOverwrites() && r.warmer.LeavesUnread(slot, ref.Name) {
 			r.keepOrder(ref)
 			continue
 		}
-		r.AddKeyRow(slotOf(ref), ref, reads.HeadsSuffice())
+		r.AddKeyRow(slot, ref, reads.HeadsSuffice())
 		if reads.Strings && r.strings {
-			r.Add(slotOf(ref), ref, object.StringOf(0).Sub)
+			r.Add(slot, ref, object.StringOf(0).Sub)
 		} else if !reads.NeedsNoStrings() {
 			r.addShortString(slotOf(ref), ref)
 		}

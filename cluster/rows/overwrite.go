@@ -6,18 +6,32 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// An overwrite needs nothing of the former row. If reading that row would wait for the disk, the key stays unread, and Put stores a deferred
+// An overwrite seldom needs the former row. If reading that row would wait for the disk, the key stays unread, and Put stores a deferred
 // row. See docs/design/overwrites.md.
 
-// Defers reports whether an overwrite should leave a key row unread. It must return false if the slot may have a stamp above upTo.
-// It is called like Reader.Get.
-type Defers func(slot object.Slot, key []byte, upTo object.HLC) bool
+// Defers reports whether an overwrite should leave a key row unread. It is called like Reader.Get.
+type Defers func(Overwrite) bool
+
+// Overwrite is the question of Defers.
+type Overwrite struct {
+	Slot object.Slot
+	Key  []byte     // the engine key of the key row
+	UpTo object.HLC // the row must be read if the slot may have a later stamp
+	// Resets says that the row must be read if it may have totals. Another node may continue its total before the overwrite arrives there,
+	// and only the writer can record how much of that total is reset.
+	Resets bool
+}
 
 var errNoOverwrite = errors.New("rows: a write needs a key row that it has not read")
 
 // leavesUnread decides whether the key row under s.key stays unread.
 func (key Key) leavesUnread(s *Scratch) bool {
-	return s.Overwritten != 0 && key.opts.Defers(key.slot, s.key, s.Overwritten) && !key.keepsSiblings()
+	upTo := max(s.Overwritten, s.Superseded)
+	if upTo == 0 {
+		return false
+	}
+	resets := s.Overwritten != 0 && !key.host.Standalone()
+	return key.opts.Defers(Overwrite{Slot: key.slot, Key: s.key, UpTo: upTo, Resets: resets}) && !key.keepsSiblings()
 }
 
 // putDeferred is Put for a key that was not read.

@@ -79,7 +79,7 @@ func Offline(o Options) Options {
 	o.LargeStrings = noLargeStrings{}
 	o.PackedHead = func([]byte) (object.KeyRow, int) { return object.KeyRow{}, 0 }
 	o.StringHead = func(_, _ []byte) []byte { return nil }
-	o.Defers = func(object.Slot, []byte, object.HLC) bool { return false }
+	o.Defers = func(Overwrite) bool { return false }
 	o.KeepsSiblings = func([]byte) bool { return false }
 	return o
 }
@@ -177,6 +177,8 @@ type Scratch struct {
 	Clears object.Stamp
 	// Overwritten lets a load leave keys unread: see Defers. A write must then be an overwrite with a stamp above this time.
 	Overwritten object.HLC
+	// Superseded is Overwritten for the merge of an overwrite that has been evaluated already.
+	Superseded object.HLC
 
 	key         []byte
 	pack        []byte

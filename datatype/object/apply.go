@@ -10,7 +10,7 @@ func (k *KeyState) Apply(c *Change, s Stamp) {
 		late := deletion(c)
 		c = &late
 	}
-	if k.Unread && c.Clear == ClearAll { // an expiry in the past. The field of the value keeps the unreadMark
+	if k.Unread && c.Clear == ClearAll { // an expiry in the past. The row stays an overwrite, which may be deferred
 		c = &Change{Clear: ClearOlder, SetValue: true, SetExpiry: true}
 	}
 	k.carryExpiry(s)
@@ -94,7 +94,7 @@ func (k *KeyState) forgetsTTL(s Stamp) bool {
 // replaced returns the latest stamp that the writer of s knew at this place: that of the old value, or of a clear above it.
 func (k *KeyState) replaced(there, its, s Stamp) Stamp {
 	if k.Unread {
-		return unreadMark(s, k.writerOf(s))
+		return unreadMark(s)
 	}
 	if there == s {
 		return its // an earlier change of the same operation

@@ -98,6 +98,11 @@ func PeekExpiry(row []byte) (at int64, ok bool) {
 	return int64(binary.BigEndian.Uint64(row[rowHeaderLen:])), true
 }
 
+// PeekTotals reports whether an encoded key row has the totals of a counter. It does not verify the checksum.
+func PeekTotals(row []byte) bool {
+	return len(row) >= rowHeaderLen && rowKind(row[1]) == rowKindKey && binary.BigEndian.Uint16(row[2:])&flagTotals != 0
+}
+
 func (r *KeyRow) flags() uint16 {
 	var f uint16
 	v := &r.Value

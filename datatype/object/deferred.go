@@ -75,24 +75,8 @@ func (d *Deferral) Resolve(dst []byte) ([]byte, error) {
 }
 
 // unreadMark is Value.Replaced of a write whose writer has not read the key. It follows the stamps of all earlier readings, and is no node's
-// stamp. In place of an incarnation, it has the node whose totals the write would have continued.
-func unreadMark(s, writer Stamp) Stamp { return Stamp{HLC: s.HLC, Inc: Incarnation(writer.Node)} }
-
-// seeForWriter records the totals that an overwrite has reset, if its writer has not read them. Every replica does so when it merges the two.
-// Replicas that have merged other writes in between can record different totals.
-func (r *KeyRow) seeForWriter() {
-	s, mark := r.Value.Stamp, r.Value.Replaced
-	if len(r.Totals) == 0 || s.IsZero() || mark.HLC != s.HLC || mark.Node != 0 {
-		return
-	}
-	seen := slices.Clone(r.Seen)
-	for _, t := range r.Totals {
-		if t.Stamp.Before(s) && mark != unreadMark(s, t.Name) { // as in seeTotals
-			seen = putSeen(seen, Seen{Name: t.Name, N: t.N, Sum: t.Sum, Stamp: s})
-		}
-	}
-	r.Seen = seen
-}
+// stamp. Stored marks may have an incarnation, which means nothing.
+func unreadMark(s Stamp) Stamp { return Stamp{HLC: s.HLC} }
 
 // A Resolver turns an ascending scan of stored rows into the rows that readers see. It holds each key row back until it knows the next key.
 // A scan that begins behind a key's deferred row shows the remaining rows of that key, which the overwrite has cleared.

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -36,8 +37,9 @@ func overwritten(t *rapid.T, former *KeyState, s Stamp, unread bool) KeyState {
 	return resolved
 }
 
-// Another replica misses a SET, and continues its total. The SET resets the earlier part of that total, whether it has read the key or not.
-func TestUnreadOverwriteResetsCounters(t *testing.T) {
+// A writer whose row has no totals may leave it unread. Whatever the other replicas count meanwhile, and in whichever order the rows merge,
+// the key then shows the same as after a read.
+func TestUnreadOverwriteEqualsReadOverwrite(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t)
 		w.run(20, true, func(r *replica) {
@@ -45,24 +47,34 @@ func TestUnreadOverwriteResetsCounters(t *testing.T) {
 			w.do(r, &mu)
 		})
 		writer, other := w.rs[0], w.rs[1]
+		if len(writer.k.Row.Totals) > 0 {
+			var del Mutation
+			del.Delete(0)
+			w.do(writer, &del)
+		}
 		var add Mutation
 		add.Add(0, 5)
-		w.do(other, &add)
-		w.exchangeAll()
+		writer.last = max(writer.last, w.do(other, &add).stamp.HLC)
+		before := sentState(t, &other.k)
 
 		s := w.stamp(writer)
 		other.last = max(other.last, s.HLC)
 		last := w.do(other, &add).stamp
+		after := sentState(t, &other.k)
 		var shown []string
 		for _, unread := range []bool{false, true} {
-			k, in := overwritten(t, &writer.k, s, unread), sentState(t, &other.k)
-			if _, err := k.Merge(&in); err != nil {
-				t.Fatal(err)
+			for _, order := range [][]*KeyState{{&before, &after}, {&after, &before}} {
+				k := overwritten(t, &writer.k, s, unread)
+				for _, in := range order {
+					if _, err := k.Merge(new(copyState(in))); err != nil {
+						t.Fatal(err)
+					}
+				}
+				shown = append(shown, visible(&k, last.HLC))
 			}
-			shown = append(shown, visible(&k, last.HLC))
 		}
-		if shown[0] != shown[1] {
-			t.Fatalf("the key shows %s after a read, and %s without a read", shown[0], shown[1])
+		if len(slices.Compact(slices.Clone(shown))) > 1 {
+			t.Fatalf("the key shows %s after a read, and %s without a read", shown[:2], shown[2:])
 		}
 	})
 }

@@ -34,7 +34,6 @@ func (r *KeyRow) Merge(in *KeyRow) (lost bool, err error) {
 	}
 	r.mergeTotals(in.Totals)
 	r.mergeSeen(in.Seen)
-	r.seeForWriter()
 	r.mergeSiblings(in.Siblings)
 	r.dropCovered(r.Tombstone)
 	return lost, nil

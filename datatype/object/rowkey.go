@@ -140,6 +140,12 @@ func KeyRowLen(key []byte) int {
 	return rowKeyFixed + w + int(n)
 }
 
+// KeyName returns the name in the engine key of a key row. REQUIRES: IsKeyRow.
+func KeyName(key []byte) []byte {
+	_, w := binary.Uvarint(key[rowKeyFixed:])
+	return key[rowKeyFixed+max(w, 0):]
+}
+
 // RowKeyLen returns a bound on the length of ref's key row's engine key, in bytes, good for one allocation.
 func RowKeyLen(ref KeyRef) int { return rowKeyFixed + binary.MaxVarintLen32 + len(ref.Name) }
 

@@ -36,7 +36,7 @@ func formats() []format {
 		{number: 14, change: "release 0.7: feature level 7; stamps of narrow eras; the outbox"},
 		{number: 15, change: "release 0.8: feature level 8"},
 		{number: 16, change: "release 0.9 with a finished upgrade: feature level 9; deferred rows"},
-		{number: Latest, change: "release 0.10: feature level 10"},
+		{number: Latest, change: "release 0.10: feature level 10; the state of the counts has a filter of counters"},
 	}
 }
 

@@ -37,12 +37,15 @@ type batch struct {
 	ms   []wire.Message
 }
 
-// New returns a network whose nodes are not attached yet. The caller must close the network.
-func New(t testing.TB, nodes int, o ring.Options) *Network {
+// New returns a network whose nodes are not attached yet. The caller must close the network. dcs are the datacenters of the first nodes.
+func New(t testing.TB, nodes int, o ring.Options, dcs ...string) *Network {
 	t.Helper()
 	members := make([]ring.Node, nodes)
 	for i := range members {
 		members[i] = ring.Node{ID: ring.NodeID(i + 1), Weight: 1}
+	}
+	for i, dc := range dcs {
+		members[i].DC = dc
 	}
 	r, err := ring.Build(members, o)
 	if err != nil {

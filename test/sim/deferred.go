@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -11,10 +12,17 @@ import (
 // With the feature deferred, a node finds most keys cold, and settles their deferred rows in slow passes.
 //
 // I86: each deferred row has an entry and is counted, and is later than the rows that it hides. Settling changes nothing that a reader sees.
+// The writer of an overwrite reads a row that has totals.
 
 // defers implements rows.Defers.
-func (n *node) defers(slot object.Slot, _ []byte, upTo object.HLC) bool {
-	return n.stocks[n.w.partitionOf(slot)].inventory.Admits(upTo) && n.w.cold.chance(0.8)
+func (n *node) defers(o rows.Overwrite) bool {
+	unread := n.stocks[n.w.partitionOf(o.Slot)].inventory.MayDefer(o) && n.w.cold.chance(0.8)
+	if unread && o.Resets {
+		if row, _ := n.store.Get(nil, o.Key); object.PeekTotals(row) { // the store is open
+			n.w.fail("I86 deferred", -1, "node %d resets %s without a read", n.index, describeRow(false, row))
+		}
+	}
+	return unread
 }
 
 // asKeyRows returns a batch with its deferred rows under the keys of their key rows, as the checks of rows want them.

@@ -329,7 +329,8 @@
 //	I83 early       without faults, an event is delivered only when a majority has its write
 //	I84 drained     all outboxes end empty, and no node leaves with a record
 //	I85 chain       the field prev of each entry of the feed names the entry before it
-//	I86 deferred    each deferred row is indexed, and is later than the rows that it hides; settling it changes nothing for readers
+//	I86 deferred    each deferred row is indexed, and is later than the rows that it hides; settling it changes nothing for readers;
+//	                no writer resets a counter without a read
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, the machine's waits for busy nodes, its

@@ -134,7 +134,7 @@ func (en *Env) Overwritten(rs *object.ReadSet) object.HLC {
 	return 0
 }
 
-// OverwrittenBy returns rows.Scratch.Overwritten for a merge of the rows of a write. states are these rows.
+// OverwrittenBy returns rows.Scratch.Superseded for a merge of the rows of a write. states are these rows.
 func OverwrittenBy(m *wire.Write, states []object.KeyState) object.HLC {
 	if !m.OnlyOverwrites() {
 		return 0
@@ -292,9 +292,9 @@ func (en *Env) MergeKeys(x *request.Execution, slot object.Slot, reads *object.R
 	if len(states) == 1 && states[0].Fill == nil {
 		en.Bufs.Clears = states[0].Row.Tombstone
 	}
-	en.Bufs.Overwritten = OverwrittenBy(m, states)
+	en.Bufs.Superseded = OverwrittenBy(m, states)
 	err = en.LoadView(x, &en.Bufs, slot, reads, FromData)
-	en.Bufs.Clears, en.Bufs.Overwritten = object.Stamp{}, 0
+	en.Bufs.Clears, en.Bufs.Superseded = object.Stamp{}, 0
 	if err != nil {
 		return nil, err
 	}

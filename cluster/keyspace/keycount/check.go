@@ -20,36 +20,55 @@ type slotCheck struct {
 	load       inventory.Load
 	samples    []inventory.Entry // of the expiring rows, each equally likely
 	expiring   int
+	skipped    bool // the slot was not read
 }
 
 // checkedEntries is how many entries of a slot a check looks up. Each is a random read.
 const checkedEntries = 64
 
 // Check runs CheckSlot for each slot of a partition, and returns how many were wrong. It implements maintain.AuditOptions.CheckCounts.
+// If it could read all slots, it removes the prefixes without counters from the partition's filter. Its calls must not overlap.
 func (k *Counter) Check(ctx context.Context, partition int, pace func(bytes int)) (wrong int, err error) {
 	yield := k.o.Store.Background()
 	paced := func(bytes int) {
 		yield()
 		pace(bytes)
 	}
+	unlock := k.lock(partition)
+	k.inventories[partition].BeginCheck()
+	unlock()
+	var counters inventory.Prefixes
+	complete := true
 	for slot := k.o.View.FirstSlot(partition); slot < k.o.View.FirstSlot(partition+1); slot++ {
-		differs, failed := k.CheckSlot(ctx, slot, paced)
+		c := slotCheck{Counter: k, partition: partition}
+		differs, failed := c.run(ctx, slot, paced)
 		if differs {
 			wrong++
 		}
 		if err := errors.Join(failed, ctx.Err()); err != nil {
 			return wrong, err
 		}
+		counters |= c.load.Counters()
+		complete = complete && !c.skipped
 	}
-	return wrong, nil
+	defer k.lock(partition)()
+	if !complete || counters == k.inventories[partition].Counters() {
+		return wrong, nil
+	}
+	return wrong, k.storeLocked(partition, inventory.Change{Checked: &counters})
 }
 
 // CheckSlot counts a snapshot of a slot without the partition's mutex, and looks up a sample of its expiry entries. If the inventory is wrong, it
 // begins a rebuild of the slot. pace is called with the bytes that were read since its last call, and may wait.
 func (k *Counter) CheckSlot(ctx context.Context, slot object.Slot, pace func(bytes int)) (wrong bool, err error) {
 	c := slotCheck{Counter: k, partition: k.o.View.PartitionOf(slot)}
+	return c.run(ctx, slot, pace)
+}
+
+func (c *slotCheck) run(ctx context.Context, slot object.Slot, pace func(bytes int)) (wrong bool, err error) {
 	snapshot := c.begin(slot)
 	if snapshot == nil {
+		c.skipped = true
 		return false, nil
 	}
 	if err := errors.Join(c.read(ctx, snapshot, slot, pace), snapshot.Close()); err != nil {
@@ -65,8 +84,8 @@ func (k *Counter) CheckSlot(ctx context.Context, slot object.Slot, pace func(byt
 	} else if !again.Index {
 		return false, nil
 	}
-	defer k.lock(c.partition)()
-	return true, k.storeLocked(c.partition, inventory.Change{Recount: again})
+	defer c.lock(c.partition)()
+	return true, c.storeLocked(c.partition, inventory.Change{Recount: again})
 }
 
 // begin returns nil if the inventory is known to be incomplete.

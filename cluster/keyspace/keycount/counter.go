@@ -59,6 +59,7 @@ type Options struct {
 type Counter struct {
 	o           Options
 	inventories []*inventory.Partition // each is guarded by its partition's mutex
+	counters    []atomic.Uint64        // the Counters of each inventory, for readers without that mutex
 
 	idle     sync.Pool     // of *Batch
 	work     chan struct{} // capacity 1: an inventory needs the rebuilder
@@ -75,6 +76,7 @@ type Counter struct {
 func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 	options := make([]inventory.Options, o.View.Ring().Partitions())
 	k := &Counter{o: o, work: make(chan struct{}, 1), deferred: make(chan struct{}, 1)}
+	k.counters = make([]atomic.Uint64, len(options))
 	k.idle.New = func() any { return new(Batch) }
 	each := inventory.Options{Host: host{k}, Latest: latest, StepRows: StepRows, ListedBytes: listedBytes / len(options)}
 	if empty(object.SpaceCounts) {
@@ -90,6 +92,7 @@ func Open(o Options, latest object.HLC, empty func(space byte) bool) *Counter {
 		}
 		k.inventories = append(k.inventories, opened.Partition)
 		k.publish(opened.Totals)
+		k.counters[i].Store(uint64(opened.Partition.Counters()))
 		k.publishDeferred(opened.Partition, 0)
 		if opened.Partition.Counting() {
 			k.addCounting(1)
@@ -133,7 +136,11 @@ func (k *Counter) PrepareLocked(inv *inventory.Partition, c *inventory.Change) *
 // CommitLocked publishes a stored batch. inv is the partition's Inventory.
 func (k *Counter) CommitLocked(partition int, inv *inventory.Partition, b *inventory.Batch) {
 	was, scanned, deferred := inv.Counting(), inv.Scanning(), inv.Deferred()
+	counters := inv.Counters()
 	inv.Commit(b)
+	if inv.Counters() != counters {
+		k.counters[partition].Store(uint64(inv.Counters()))
+	}
 	k.followScan(scanned, inv)
 	now := inv.Counting()
 	if now && !was { // first, so that no reader takes the low counts for complete

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/rondokv/rondo/cluster/rows"
 	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/stdx"
@@ -107,8 +108,13 @@ func (k *Counter) Defers() bool {
 }
 
 // DefersKeyLocked implements rows.Defers.
-func (k *Counter) DefersKeyLocked(slot object.Slot, key []byte, upTo object.HLC) bool {
-	return k.Defers() && k.inventories[k.o.View.PartitionOf(slot)].Admits(upTo) && k.o.Deferrer.Saves(key)
+func (k *Counter) DefersKeyLocked(o rows.Overwrite) bool {
+	return k.Defers() && k.inventories[k.o.View.PartitionOf(o.Slot)].MayDefer(o) && k.o.Deferrer.Saves(o.Key)
+}
+
+// MayReset reports whether the writer of an overwrite must read a key for its totals: see rows.Overwrite.Resets. It does not block.
+func (k *Counter) MayReset(slot object.Slot, name []byte) bool {
+	return !k.o.View.Alone() && inventory.Prefixes(k.counters[k.o.View.PartitionOf(slot)].Load()).MayHave(name)
 }
 
 // publishDeferred follows a change of an inventory. was is its former number of deferred rows.

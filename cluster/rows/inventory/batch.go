@@ -24,6 +24,8 @@ type Change struct {
 	Sized   bool // see Partition.Unsized
 	Save    bool // see Partition.Unsave
 	Passed  bool // the change ends a Pass that has settled all its keys
+	// Checked has the counters that a walk over all key rows has found since BeginCheck; nil if no such walk has ended.
+	Checked *Prefixes
 }
 
 // Batch has the side rows of a Change. It can be used again.
@@ -42,6 +44,7 @@ type Batch struct {
 
 	deferred [][]byte // the key rows that get a deferred row
 	found    int64    // the deferred rows that a scan has found
+	counters Prefixes // of the written rows
 
 	bundles *object.Unbundler // nil until the change has a bundle
 }
@@ -98,6 +101,9 @@ func (p *Partition) Prepare(b *Batch, c *Change) {
 	}
 	if c.Recount != (Range{}) {
 		b.recount(c.Recount, c.Writes, func(Place) bool { return true })
+	}
+	if c.Checked != nil {
+		b.state.counters = *c.Checked | p.sinceCheck | b.counters
 	}
 	if c.Sized {
 		b.state.flags &^= unsized
@@ -158,10 +164,16 @@ func (b *Batch) note(l *Load) {
 	b.state.flags |= l.flags
 	b.state.deferred += l.deferred
 	b.found += l.deferred
+	b.addCounters(l.counters)
 	b.p.o.Latest = max(b.p.o.Latest, l.latest)
 	if l.flags&(keysExpire|fieldsExpire) != 0 {
 		b.Due = min(b.Due, l.due)
 	}
+}
+
+func (b *Batch) addCounters(f Prefixes) {
+	b.counters |= f
+	b.state.counters |= f
 }
 
 // clear counts the keys that a flush leaves. Usually its tombstone is later than all rows, and nothing is read.

@@ -49,6 +49,11 @@ func (p *Partition) MayHaveDeferred() bool { return p.state.deferred > 0 || p.Sc
 // Admits reports whether an overwrite above a time may be deferred. It must be later than all stored rows.
 func (p *Partition) Admits(above object.HLC) bool { return p.o.Latest <= above && !p.Scanning() }
 
+// MayDefer reports whether an overwrite may leave the former row unread.
+func (p *Partition) MayDefer(o rows.Overwrite) bool {
+	return p.Admits(o.UpTo) && !(o.Resets && p.Counters().MayHave(object.KeyName(o.Key)))
+}
+
 // ExpiresSoon reports whether the expiry of a deferred row gets its entry at once, so that the sweep is on time. If the row is replaced,
 // that entry stays until it is due. So a later expiry gets its entry only when the row is settled.
 func ExpiresSoon(at int64, written object.HLC) bool {

@@ -5,10 +5,11 @@
 //   - The totals of a slot and database are the sum over its stored key rows. Deferred rows do not count.
 //   - Each row with an expiry has an entry for that time. An entry without such a row is harmless.
 //   - Each key with leftover rows has an entry, and so does each key with a deferred row.
+//   - The filter of counters has each key whose row has totals.
 //
 // The rows, where first is the partition's first slot and all numbers are big-endian:
 //
-//	'f' first                       state: flags u8 | databases u16 | end slot u16 | deferred rows varint ? | next key | crc32c u32
+//	'f' first                       state: flags u8 | databases u16 | end slot u16 | deferred rows varint ? | counters uvarint ? | next key | crc32c u32
 //	'f' slot db                     totals: keys, expires, bytes as varints | digest u64 | crc32c u32
 //	'e' first 00 ms u64 row key     the row expires
 //	'e' first 01 row key            the key may have leftover rows

@@ -100,7 +100,7 @@ func classify(key []byte) (expires flags, owner []byte) {
 	return 0, nil
 }
 
-// index moves the entry of a written row. count may be nil.
+// index moves the entry of a written row, and notes a counter. count may be nil.
 func (b *Batch) index(w *object.Write, count *rows.Count) {
 	o := &b.p.o
 	expires, owner := classify(w.Key)
@@ -109,6 +109,9 @@ func (b *Batch) index(w *object.Write, count *rows.Count) {
 	}
 	if expires == 0 {
 		return
+	}
+	if expires == keysExpire {
+		b.addCounters(counterOf(w.Key, w.Row))
 	}
 	was, now := int64(0), ExpiryOf(w.Row)
 	switch {

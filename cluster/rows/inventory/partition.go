@@ -37,7 +37,7 @@ type Options struct {
 
 // Partition is the inventory of one partition. Its calls must not overlap with each other, or with writes to the partition.
 type Partition struct {
-	// A usual batch reads only the first cache line, which ends with o.Latest.
+	// A usual batch reads only the fields up to o.Latest.
 	state   state
 	unsaved bool // the store lacks the state and the totals
 	damaged bool // the store may have other totals
@@ -45,6 +45,8 @@ type Partition struct {
 
 	// used has a bit for each slot that has had totals. In a large partition, several slots share a bit.
 	used [4]uint64
+
+	sinceCheck Prefixes // of the counters that were written since BeginCheck
 
 	backlog   backlog
 	tidyFrom  Entry
@@ -150,6 +152,9 @@ func (p *Partition) Unsaved() bool { return p.unsaved }
 // Commit records that a batch is stored. The Host takes over its Updates.
 func (p *Partition) Commit(b *Batch) {
 	p.state = b.state
+	if b.counters != 0 {
+		p.sinceCheck |= b.counters
+	}
 	if len(b.deferred) > 0 || b.found > 0 {
 		p.commitBacklog(b)
 	}
@@ -187,6 +192,7 @@ const (
 	unsized                        // a collection of store formats 1 to 3 lacks its size
 	indexing                       // the scan adds entries
 	defers                         // the row of the state has the number of deferred rows. It is set only there
+	filters                        // likewise, for the filter of counters
 )
 
 // state is the row that says that a partition has an inventory, and what is missing from it.
@@ -196,7 +202,8 @@ type state struct {
 	end   object.Slot
 	next  string // where the scan continues; empty if there is no scan
 
-	deferred int64 // see Partition.Deferred
+	deferred int64    // see Partition.Deferred
+	counters Prefixes // see Partition.Counters
 }
 
 // lacks reports whether a key is left to the scan.
@@ -217,12 +224,13 @@ func (s *state) widen(r Range) Range {
 }
 
 func (s *state) row() []byte {
-	b := binary.BigEndian.AppendUint16([]byte{byte(s.flags)}, uint16(s.dbs))
+	b := binary.BigEndian.AppendUint16([]byte{byte(s.flags | filters)}, uint16(s.dbs))
 	b = binary.BigEndian.AppendUint16(b, uint16(s.end))
 	if s.deferred > 0 {
 		b[0] |= byte(defers)
 		b = binary.AppendVarint(b, s.deferred)
 	}
+	b = binary.AppendUvarint(b, uint64(s.counters))
 	return seal(append(b, s.next...), 0)
 }
 
@@ -232,13 +240,22 @@ func parseState(row []byte) (state, error) {
 	if len(b) < fixed {
 		return state{}, errRow
 	}
-	s := state{flags: flags(b[0]) &^ defers, dbs: object.DBSet(binary.BigEndian.Uint16(b[1:])), end: object.Slot(binary.BigEndian.Uint16(b[3:]))}
+	s := state{flags: flags(b[0]) &^ (defers | filters), dbs: object.DBSet(binary.BigEndian.Uint16(b[1:])), end: object.Slot(binary.BigEndian.Uint16(b[3:]))}
 	width := 0
 	if flags(b[0])&defers != 0 {
 		if s.deferred, width = binary.Varint(b[fixed:]); s.deferred <= 0 {
 			return state{}, errRow
 		}
 	}
-	s.next = string(b[fixed+width:])
+	rest := b[fixed+width:]
+	s.counters = anyPrefix // a row from before store format 17 says nothing about counters
+	if flags(b[0])&filters != 0 {
+		counters, n := binary.Uvarint(rest)
+		if n <= 0 {
+			return state{}, errRow
+		}
+		s.counters, rest = Prefixes(counters), rest[n:]
+	}
+	s.next = string(rest)
 	return s, nil
 }

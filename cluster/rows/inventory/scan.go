@@ -92,7 +92,7 @@ func (p *Partition) Scan(b *Batch) error {
 	}
 	s.next = string(next)
 	if next == nil {
-		*s = state{flags: s.flags &^ indexing, deferred: s.deferred}
+		*s = state{flags: s.flags &^ indexing, deferred: s.deferred, counters: s.counters}
 	}
 	b.end()
 	return nil
@@ -172,6 +172,7 @@ type Load struct {
 	owner  []byte
 
 	deferred int64 // rows
+	counters Prefixes
 }
 
 // Add adds a data row of any kind. tombstone is that of its database.
@@ -212,6 +213,7 @@ func (l *Load) Count(key, row []byte, tombstone object.Stamp) error {
 	if k.Row.Partial() {
 		l.flags |= unsized
 	}
+	l.counters |= counterOf(key, row)
 	l.latest = max(l.latest, rows.LatestOf(&k.Row))
 	if at := placeOf(key); len(l.Totals) == 0 || l.Totals[len(l.Totals)-1].Place != at {
 		l.Totals = append(l.Totals, Update{Place: at})

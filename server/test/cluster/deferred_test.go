@@ -193,6 +193,7 @@ func TestNoReplicaReadsForAnOverwrite(t *testing.T) {
 				{"SET a 1", false}, {"SET a 1 EX 9999", false}, {"SETEX a 9999 1", false}, {"MSET a 1 b 1 c 1", false},
 				{"SET a 1; SETEX b 9999 1; MSET c 1 d 1", false}, {"MULTI; SET cached:a 1; SET cached:b 1; EXEC", false},
 				{"SET a 1 XX", true}, {"MULTI; SET a 1; INCR b; EXEC", true},
+				{"INCR hits:{b}1", true}, {"SET hits:{b}2 1", nodes > 1}, {"SET page:{b}1 1", false},
 			} {
 				<-time.After(time.Second)
 				reads.Store(0)
@@ -351,4 +352,38 @@ func TestSettlingSparesTheReserve(t *testing.T) {
 		full.Store(false)
 		c.Want(fmt.Sprint(":", keys-1), "DBSIZE")
 	})
+}
+
+// A node in another datacenter continues its total at every moment of an overwrite. Its increment comes before or after the overwrite, so no replica may keep
+// the earlier part of the total.
+func TestOverwriteResetsCounterOfAnotherNode(t *testing.T) {
+	const latency = 10 * time.Millisecond
+	for _, reset := range []string{"SET K 0", "MSET K 0 other 0", "SET K 0; SETEX other 9999 0", "MULTI; SET K 0; SET other 0; EXEC"} {
+		servertest.RunVirtual(t, reset, func(t *testing.T) {
+			stores := []*memstore.Locked{memstore.WithLock(memstore.New()), memstore.WithLock(memstore.New()), memstore.WithLock(memstore.New())}
+			w := servertest.StartCluster(t, servertest.ClusterOptions{
+				Nodes: 3, Replicas: 3, DCs: []string{"eu", "eu", "us"}, Latency: latency, Stores: stores,
+				ChangeNode: func(o *cluster.Options) { o.Deferrer = &memstore.Deferrer{Store: stores[o.ID-1]} },
+			})
+			job, hits := w.Dial(0), w.Dial(2)
+			for delay := time.Millisecond; delay < 8*latency; delay += latency / 2 {
+				key := fmt.Sprint("hits:", w.TagAt(0), delay)
+				job.Do("DEL", key, "other") // the primaries lead their registers afterwards
+				<-time.After(time.Second)
+				hits.Want(":1000", "AT", "LOCAL_ONE", "INCRBY", key, "1000")
+				<-time.After(time.Second)
+
+				replies := job.SendAll(strings.ReplaceAll(reset, "K", key))
+				<-time.After(delay)
+				hits.Do("AT", "LOCAL_ONE", "INCR", key)
+				job.NextReplies(replies)
+				<-time.After(time.Second)
+				for node, level := range []string{"LOCAL_ONE", "LOCAL_ONE", "LOCAL_ONE", "ALL"} {
+					if got := w.Dial(node%3).Do("AT", level, "GET", key).Str; got != "0" && got != "1" {
+						t.Errorf("with an INCR after %v, node %d shows %q at %s", delay, node%3, got, level)
+					}
+				}
+			}
+		})
+	}
 }
