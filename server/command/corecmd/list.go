@@ -50,6 +50,8 @@ type reach struct {
 	side object.Side
 	n    int64 // how many; all is more than any list has
 	skip int64 // but for so many at that end
+	// removes says that the elements are removed. They are read as a run however many they are, because the other elements may not fit in memory.
+	removes bool
 }
 
 const all = math.MaxInt64
@@ -74,9 +76,17 @@ const nearEnd = 128
 // maxRun is up to how many elements an operation asks for single ones, and not for all.
 const maxRun = 100_000
 
+// longestRun returns up to how many elements are read as a run.
+func (r reach) longestRun() int64 {
+	if r.removes {
+		return 1 << 28 // leaves room for the arithmetic on the length of a run
+	}
+	return maxRun
+}
+
 // run returns the elements of a list within reach.
 func (r reach) run() object.Run {
-	return object.Run{From: listFrom, To: listTo, Most: int(min(max(r.n, 1), maxRun)), Last: r.side == object.Tail, Skip: int(r.skip)}
+	return object.Run{From: listFrom, To: listTo, Most: int(min(max(r.n, 1), r.longestRun())), Last: r.side == object.Tail, Skip: int(r.skip)}
 }
 
 var (
@@ -87,7 +97,7 @@ var (
 
 // ref is what to read of a key.
 func (r reach) ref(key int) object.ElementRef {
-	if r.n > maxRun {
+	if r.n > r.longestRun() {
 		return command.LiveRef(key)
 	}
 	run := r.run()
@@ -100,7 +110,7 @@ func (r reach) of(k *object.KeyState, ref *object.ElementRef, m *object.Mutation
 	if r.skip > 0 {
 		return r.ofPlaces(k, ref, m)
 	}
-	if r.n > maxRun && ref.Run != nil { // LTRIM learns only from the length how far it reaches
+	if r.n > r.longestRun() && ref.Run != nil {
 		ref.Run = nil
 		m.ReadMore()
 		return nil, false
@@ -125,7 +135,8 @@ func reaches(k *object.KeyState, run *object.Run, ref *object.ElementRef, m *obj
 		return true
 	}
 	more := *ref.Run
-	if more.Most = max(2*more.Most, run.Most); more.Most > maxRun {
+	more.Most = max(2*more.Most, run.Most)
+	if more.Most > max(maxRun, 2*run.Most) {
 		ref.Run = nil
 	} else {
 		ref.Run = &more
@@ -215,7 +226,7 @@ func popping(name string, side object.Side) command.Parser {
 		if !ok || count < 0 {
 			return nil, resp.ErrNotPositive.Value()
 		}
-		r := reach{side: side, n: count}
+		r := reach{side: side, n: count, removes: true}
 		return drainingList(newOnList(args[1], db, r, evalPopSome), r, popSomeReply), resp.Value{}
 	}
 }

@@ -7,14 +7,17 @@ import (
 )
 
 // trim is LTRIM: https://redis.io/commands/ltrim. It removes single elements, so what others push at the same time stays. It looks at those that
-// go, which are few where a list is kept at one length. If many go and fewer stay, it replaces the list with the elements that stay.
+// go, which are few where a list is kept at one length. If that is costly, it may replace the list with the elements that stay.
 type trim struct {
 	command.OneKey
 	keep span
 	refs [3]object.ElementRef // what is read: the head, the length, and the tail
 
-	kept  *object.ElementRef // is read instead, unless it is nil
-	tries int                // to read the elements that stay
+	kept   *object.ElementRef // is read instead, unless it is nil
+	tries  int                // to read the elements that stay
+	gone   weight             // of the elements that go, as estimated from the outermost of them
+	probe  int                // how many of the elements that stay are read, while their size is in doubt
+	singly bool               // the elements that stay have turned out to be too long
 }
 
 func parseTrim(args [][]byte, db uint8) (command.Op, resp.Value) {
@@ -50,11 +53,13 @@ func (o *trim) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.V
 	}
 	n := k.Count(object.SubListElement)
 	from, to := o.keep.of(n)
-	if rewrites(in, n-(to-from), n) {
-		o.rewrite(k, placesRun(from, to, n), m)
-		return resp.OK()
+	if o.triesRewrite(in, k, from, to) {
+		if o.rewrite(in, k, from, to, m) {
+			return resp.OK()
+		}
+		o.singly = true
 	}
-	if o.kept != nil { // the list has changed since the last try
+	if o.kept != nil {
 		o.kept = nil
 		m.ReadMore()
 		return resp.Value{}
@@ -71,7 +76,7 @@ func (o *trim) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.V
 		if some == 0 {
 			continue
 		}
-		found, ok := reach{side: object.Side(side), n: int64(some)}.of(k, &o.refs[2*side], m)
+		found, ok := reach{side: object.Side(side), n: int64(some), removes: true}.of(k, &o.refs[2*side], m)
 		if !ok {
 			return resp.Value{}
 		}
@@ -89,8 +94,61 @@ func placesRun(from, to, n int) *object.Run {
 	return &object.Run{From: listFrom, To: listTo, Most: to - from, Skip: from}
 }
 
-// rewrite replaces the list with the first Most elements of a run, unless it has to read more.
-func (o *trim) rewrite(k *object.KeyState, run *object.Run, m *object.Mutation) {
+// triesRewrite reports whether the elements that go seem costly enough for a look at the elements from one index on, before another.
+func (o *trim) triesRewrite(in *object.Input, k *object.KeyState, from, to int) bool {
+	all := weightOf(k)
+	if o.singly || all.toRemove() < largeRemoval {
+		return false
+	}
+	if o.kept == nil {
+		head, tail := weighEnd(k, object.Head).scaled(from), weighEnd(k, object.Tail).scaled(all.elements-to)
+		o.gone = weight{head.elements + tail.elements, min(head.bytes+tail.bytes, all.bytes)}
+	}
+	if from == to {
+		o.gone = all
+	}
+	return rewrites(in, o.gone, weight{elements: to - from})
+}
+
+// weighEnd returns the weight of the element of the view that is nearest to an end of the list.
+func weighEnd(k *object.KeyState, side object.Side) weight {
+	for sub, value := range k.InRun(&object.Run{From: listFrom, To: listTo, Last: side == object.Tail}) {
+		return weight{1, len(sub) + len(value)}
+	}
+	return weight{}
+}
+
+// rewrite replaces the list with the elements from one index on, before another, or asks for more of them. It returns false if they are
+// too long.
+func (o *trim) rewrite(in *object.Input, k *object.KeyState, from, to int, m *object.Mutation) bool {
+	all, n := weightOf(k), to-from
+	if rewrites(in, weight{elements: all.elements - n}, weight{n, all.bytes}) { // wherever the bytes are
+		o.probe = n
+	}
+	for {
+		most := min(max(o.probe, firstProbe), n)
+		run := placesRun(from, from+most, all.elements)
+		if to == all.elements { // the tail needs no ranks
+			run = placesRun(to-most, to, all.elements)
+		}
+		kept, ok := o.readKept(k, run, m)
+		if !ok {
+			return true
+		}
+		seen := weigh(kept)
+		if likely := seen.scaled(n); !rewrites(in, all.without(likely), likely) {
+			return false
+		}
+		if most == n {
+			keepOnly(m, 0, k, len(kept), func(i int) (sub, value []byte) { return kept[i].Name, kept[i].Value })
+			return true
+		}
+		o.probe, o.tries = max(nextProbe(all, o.gone, seen), most+1), 0
+	}
+}
+
+// readKept returns the first Most elements of a run. It returns false if the operation has to read more.
+func (o *trim) readKept(k *object.KeyState, run *object.Run, m *object.Mutation) ([]command.Element, bool) {
 	elements, ok := k.InRun(run), run.Most == 0 || k.Reaches(run)
 	if run.Skip > 0 && run.Most > 0 {
 		elements, ok = k.Placed(run)
@@ -101,7 +159,7 @@ func (o *trim) rewrite(k *object.KeyState, run *object.Run, m *object.Mutation) 
 			o.kept = new(command.LiveRef(0))
 		}
 		m.ReadMore()
-		return
+		return nil, false
 	}
 	kept := make([]command.Element, 0, run.Most)
 	for sub, value := range elements {
@@ -110,5 +168,5 @@ func (o *trim) rewrite(k *object.KeyState, run *object.Run, m *object.Mutation) 
 		}
 		kept = append(kept, command.Element{Name: sub, Value: value})
 	}
-	keepOnly(m, 0, k, len(kept), func(i int) (sub, value []byte) { return kept[i].Name, kept[i].Value })
+	return kept, true
 }

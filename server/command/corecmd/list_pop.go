@@ -106,7 +106,7 @@ func parseListMultiPop(args [][]byte, db uint8) (command.Op, resp.Value) {
 	if bad != "" {
 		return nil, bad.Value()
 	}
-	r := reach{side: object.Head, n: count}
+	r := reach{side: object.Head, n: count, removes: true}
 	if tail {
 		r.side = object.Tail
 	}

@@ -139,7 +139,7 @@ func (o *removeMatches) Eval(in *object.Input, v *object.View, m *object.Mutatio
 			kept = append(kept, e)
 		}
 	}
-	if !rewrites(in, removed, len(list)) {
+	if !rewrites(in, weight{elements: removed}, weigh(kept)) {
 		return o.searchAgain(o.most, m)
 	}
 	keepElements(m, 0, k, kept)
@@ -164,7 +164,7 @@ func (o *removeMatches) drop(in *object.Input, k *object.KeyState, found []objec
 func (o *removeMatches) readFurther(in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
 	n, stoppedAt := memberCount(k), o.wanted.Match.Most
 	switch breakEven := command.WholeSize(k) / removalCost; {
-	case !rewrites(in, min(o.most, n), n):
+	case !rewritesShort(in, min(o.most, n), n):
 		return o.searchAgain(o.most, m)
 	case stoppedAt < breakEven:
 		return o.searchAgain(min(max(breakEven, 2*stoppedAt), o.most), m)

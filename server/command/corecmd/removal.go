@@ -8,25 +8,79 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// A command that removes most of a large collection replaces the key with the elements that stay. See "Large removals" in
+// A large removal replaces the key with the elements that stay, if that is cheaper than deleting each element. See "Large removals" in
 // docs/design/collections.md.
 
-// manyRemoved is from how many elements on a removal may replace the key with the elements that stay.
+// manyRemoved is from how many short elements on a removal may replace the key with the elements that stay.
 const manyRemoved = object.BulkElements
 
 // Amounts of memory, in bytes.
 const (
-	removalCost = 1500 // of an element that is removed by itself
-	elementSize = 48   // of a command.Element
-	valueSize   = 56   // of a resp.Value
+	removalCost  = 1500                      // of an element that is removed or rewritten, beside its bytes
+	largeRemoval = manyRemoved * removalCost // a cheaper removal never replaces its key
+	elementSize  = 48                        // of a command.Element
+	valueSize    = 56                        // of a resp.Value
 )
+
+// How often the bytes of an element are in memory.
+const removedCopies, rewrittenCopies = 2, 4
+
+// weight is the size of some elements of a key.
+type weight struct {
+	elements int
+	bytes    int // of their names and values
+}
+
+// weightOf returns the weight of all elements of a key.
+func weightOf(k *object.KeyState) weight {
+	s, _ := k.Counted(command.ElementKind(k.Type()))
+	return weight{memberCount(k), int(max(s.Bytes, 0))}
+}
+
+func weigh(elements []command.Element) weight {
+	w := weight{elements: len(elements)}
+	for _, e := range elements {
+		w.bytes += len(e.Name) + len(e.Value)
+	}
+	return w
+}
+
+// scaled returns the weight of n elements that are like those of w.
+func (w weight) scaled(n int) weight { return weight{n, w.bytes / max(w.elements, 1) * n} }
+
+func (w weight) without(part weight) weight {
+	return weight{max(w.elements-part.elements, 0), max(w.bytes-part.bytes, 0)}
+}
+
+// toRemove returns the memory for deleting each of the elements.
+func (w weight) toRemove() int { return w.elements*removalCost + removedCopies*w.bytes }
+
+// toRewrite returns the memory for replacing a key with the elements.
+func (w weight) toRewrite() int { return w.elements*removalCost + rewrittenCopies*w.bytes }
 
 // mayRewrite reports whether a removal may replace its key. That clears all earlier elements, so the operation must have seen them.
 func mayRewrite(in *object.Input) bool { return in.Alone || in.Ordered }
 
-// rewrites reports whether the removal of some of n elements replaces the key.
-func rewrites(in *object.Input, removed, n int) bool {
-	return removed >= max(manyRemoved, n-removed) && mayRewrite(in)
+// rewrites reports whether a removal replaces its key.
+func rewrites(in *object.Input, gone, kept weight) bool {
+	return gone.toRemove() >= max(largeRemoval, kept.toRewrite()) && mayRewrite(in)
+}
+
+// rewritesShort is rewrites for the removal of some of n elements, if all elements are short.
+func rewritesShort(in *object.Input, removed, n int) bool {
+	return rewrites(in, weight{elements: removed}, weight{elements: n - removed})
+}
+
+// firstProbe is how many of the elements that stay are read first, to learn their size.
+const firstProbe = 16
+
+// nextProbe returns how many of the elements that stay may be read next. gone and kept are the elements that were read so far. A key with
+// far more bytes than gone suggests has long elements at an unknown place, so the reads grow slowly.
+func nextProbe(all, gone, kept weight) int {
+	if kept.elements > 0 && all.bytes <= 2*gone.scaled(all.elements).bytes {
+		return all.elements + 1
+	}
+	return kept.elements + kept.elements/4 + firstProbe
 }
 
 // keepOnly replaces a key with n of its elements.
@@ -137,7 +191,9 @@ func (o *drain) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.
 	}
 	k := &v.Keys[key]
 	switch n := memberCount(k); {
-	case k.Type() != o.shows || !rewrites(in, o.taken(n), n):
+	case k.Type() != o.shows || !rewritesShort(in, o.taken(n), n):
+		o.stage = popsEach
+	case o.taken(n) < n && weightOf(k).bytes > o.taken(n)*removalCost: // reading all elements may cost more than the ordinary pop
 		o.stage = popsEach
 	case o.stage == readsAll && o.key == key:
 		return o.rewrite(in, key, k, m)
@@ -161,6 +217,11 @@ func (o *drain) rewrite(in *object.Input, key int, k *object.KeyState, m *object
 		return resp.Value{}
 	}
 	o.arrange(elements, in.Rand)
+	if !rewrites(in, weight{elements: n}, weigh(elements[n:])) { // the reply needs the bytes of the popped elements either way
+		o.stage = popsEach
+		m.ReadMore()
+		return resp.Value{}
+	}
 	keepElements(m, key, k, elements[n:])
 	return o.reply(key, elements[:n])
 }

@@ -9,15 +9,21 @@ import (
 )
 
 // removal is ZREMRANGEBYRANK and its variants: https://redis.io/commands/zremrangebyrank. If many members go and few stay, it reads only the
-// members that stay, and replaces the key. It reads both kinds in turn, twice as many each time, until it has all of one kind.
+// members that stay, and replaces the key. It reads both kinds in turn, for about the same cost, until it has all of one kind.
 type removal struct {
 	command.OneKey
-	gone part
-	kept []part // the members on both sides of the range; nil while it reads gone
+	gone  part
+	kept  []part // the members on both sides of the range; nil while it reads gone
+	probe int    // how many members each of these parts reads
+
+	seenGone, seenKept weight // of the last reads, which were cut short
 }
 
+// firstGone is how many members of the range are read before their size is known.
+const firstGone = 256
+
 func (f selecting) removing(args [][]byte, db uint8) (command.Op, resp.Value) {
-	s := selection{by: f.by, limit: -1, most: manyRemoved}
+	s := selection{by: f.by, limit: -1, most: firstGone}
 	if err := s.parseRange(args[2], args[3]); err != "" {
 		return nil, err.Value()
 	}
@@ -63,21 +69,20 @@ func (o *removal) drop(in *object.Input, k *object.KeyState, m *object.Mutation)
 		o.readGone(0)
 		return 0, false
 	}
-	for _, s := range o.gone.outside(k.Count(object.SubZSetMember)) {
-		o.kept = append(o.kept, newPart(s))
-	}
+	o.seenGone = weighMembers(gone)
+	o.readOn(k)
 	return 0, false
 }
 
-// rewrite replaces the key with the members that stay, unless there are too many.
+// rewrite replaces the key with the members that stay, unless they cost too much.
 func (o *removal) rewrite(in *object.Input, k *object.KeyState, m *object.Mutation) (removed int, done bool) {
 	if !mayRewrite(in) {
 		o.readGone(0)
 		return 0, false
 	}
-	all := k.Count(object.SubZSetMember)
+	all := weightOf(k)
 	var kept []zsetMember
-	for i, s := range o.gone.outside(all) {
+	for i, s := range o.outside(all.elements) {
 		o.kept[i].selection = s
 		some, ok := o.kept[i].members(k)
 		if !ok {
@@ -85,14 +90,51 @@ func (o *removal) rewrite(in *object.Input, k *object.KeyState, m *object.Mutati
 		}
 		kept = append(kept, some...)
 	}
-	if len(kept) >= o.gone.most {
-		o.readGone(2 * o.gone.most)
-		return 0, false
-	}
-	if len(kept) < all {
+	o.seenKept = weighMembers(kept)
+	switch {
+	case len(kept) >= o.probe:
+		o.readOn(k)
+	case rewrites(in, all.without(o.seenKept), o.seenKept):
 		keepOnly(m, 0, k, len(kept), zsetElements(kept))
+		return all.elements - len(kept), true
+	default:
+		o.readGone(0)
 	}
-	return all - len(kept), true
+	return 0, false
+}
+
+// readOn chooses the next read after one that was cut short.
+func (o *removal) readOn(k *object.KeyState) {
+	spent := o.seenGone.toRemove()
+	affordable := spent / o.seenKept.scaled(1).toRewrite()
+	switch {
+	case spent < largeRemoval:
+		o.readGone(max(largeRemoval/o.seenGone.scaled(1).toRemove()+1, o.gone.most+firstGone))
+	case affordable <= o.probe:
+		o.readGone(2 * o.gone.most)
+	default:
+		all := weightOf(k)
+		o.probe, o.kept = min(affordable, max(nextProbe(all, o.seenGone, o.seenKept), o.probe+1)), nil
+		for _, s := range o.outside(all.elements) {
+			o.kept = append(o.kept, newPart(s))
+		}
+	}
+}
+
+// outside returns the selections of the members that stay, among n members.
+func (o *removal) outside(n int) [2]selection {
+	s := o.gone.selection
+	s.most = o.probe
+	return s.outside(n)
+}
+
+func weighMembers(members []zsetMember) weight {
+	const typeAndScore = 1 + 8
+	w := weight{elements: len(members)}
+	for i := range members {
+		w.bytes += len(members[i].name) + typeAndScore
+	}
+	return w
 }
 
 // readGone makes the next evaluation read up to so many members of the range; 0 for all.

@@ -1,11 +1,13 @@
 package command_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server"
@@ -111,6 +113,82 @@ func TestPopOfMostElements(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A removal reads and writes the cheaper part of a key, which the numbers of elements do not show.
+func TestRemovalSparesLongElements(t *testing.T) {
+	const short, long = object.BulkElements + 1000, 1000
+	type removal struct {
+		line  string // the short elements come first
+		left  int
+		short int  // 0 for the usual number
+		plain bool // MULTI and scripts would read ahead into the long elements
+	}
+	cases := []removal{
+		{line: fmt.Sprint("LTRIM L ", short, " -1"), left: long},
+		{line: fmt.Sprint("LTRIM L 0 ", short-1), left: short},
+		{line: fmt.Sprint("LPOP L ", short), left: long},
+		{line: "LREM L 0 x", left: long},
+		{line: fmt.Sprint("LTRIM L ", short-300, " -2"), left: long + 299, plain: true},
+		{line: fmt.Sprint("LMPOP 1 L LEFT COUNT ", short), left: long},
+		{line: "LTRIM L 100001 -1", left: long, short: 100_001},
+		{line: "LPOP L 100001", left: long, short: 100_001},
+		{line: "LMPOP 1 L LEFT COUNT 100001", left: long, short: 100_001},
+		{line: fmt.Sprint("ZREMRANGEBYSCORE Z -inf (", short), left: long},
+		{line: "ZREMRANGEBYSCORE Z 9000 +inf", left: 9000, short: 9000},
+		{line: fmt.Sprint("ZREMRANGEBYRANK Z 0 ", short-301), left: long + 300, plain: true},
+		{line: "ZREMRANGEBYLEX Z - (long", left: long},
+		{line: fmt.Sprint("ZPOPMIN Z ", short), left: long},
+	}
+	ways, shapes := []servertest.Runner{servertest.Plainly, servertest.InMulti, inOpenScript}, []int{1, 3}
+	if testing.Short() {
+		cases = append(cases[:3], cases[9])
+		ways, shapes = ways[:1], shapes[:1]
+	}
+	for _, nodes := range shapes {
+		for i, removal := range cases {
+			servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes, ", removal.line), func(t *testing.T) {
+				shorts := cmp.Or(removal.short, short)
+				longBytes := max(100_000, 8*shorts/5) // the long elements cost more than the removal of the short elements
+				w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: nodes, Replicas: nodes, ChangeNode: func(o *cluster.Options) {
+					o.HasRoom = func(bytes int) bool { return bytes < long*longBytes*9/10 }
+				}})
+				c, _ := dialFor(w, "{c}")
+				isList := removal.line[0] == 'L'
+				add, count := []string{"ZADD", "{c}Z"}, "ZCARD"
+				if isList {
+					add, count = []string{"RPUSH", "{c}L"}, "LLEN"
+				}
+				for n, args := 0, add; n < shorts+long; n++ {
+					element := "x"
+					if !isList {
+						args, element = append(args, fmt.Sprint(n)), fmt.Sprintf("%06d", n)
+					}
+					if n >= shorts {
+						element = fmt.Sprint("long", n, strings.Repeat("v", longBytes))
+					}
+					args = append(args, element)
+					if n%1000 == 0 || n >= shorts {
+						c.Do(args...)
+						args = add
+					}
+				}
+				c.Do("AT", "ALL", "PERSIST", "{c}none") // all replicas have stored the elements
+				w.Meter.BytesWritten.Store(0)
+				run := ways[i%len(ways)]
+				if removal.plain {
+					run = servertest.Plainly
+				}
+				if reply := run(c, keyed(removal.line, ""))[0]; reply.IsError() {
+					t.Fatal(reply.Str)
+				}
+				if n := w.Meter.BytesWritten.Load() / int64(nodes); n > int64(long*longBytes/2) {
+					t.Errorf("%d bytes are written", n)
+				}
+				c.Want(fmt.Sprint(":", removal.left), "AT", "ALL", count, add[1])
+			})
+		}
 	}
 }
 
