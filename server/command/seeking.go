@@ -66,7 +66,7 @@ type soughtEvent struct {
 
 // NewSeeking returns an operation on one key.
 func NewSeeking(key []byte, db uint8, eval func(r KeyRows) resp.Value) *Seeking {
-	return SeekingKeys([]object.KeyRef{{DB: db, Name: key}}, func(s *Seeking) resp.Value { return eval(KeyRows{s, 0}) })
+	return SeekingKeys([]object.KeyRef{{DB: db, Name: key}}, func(s *Seeking) resp.Value { return eval(KeyRows{Seeking: s}) })
 }
 
 // SeekingKeys returns an operation on several keys, no two of them equal.
@@ -120,7 +120,7 @@ func (s *Seeking) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 		if s.Asked = s.AppendReaders(s.used); len(s.Asked) > ManyLoads {
 			slices.SortStableFunc(s.Asked, loadOrder)
 		}
-		if !s.Lacking() {
+		if len(s.lacks) == 0 {
 			if !reply.IsError() && m.Fits(s.Shown+len(s.Writes)*ChangeCost) {
 				s.commit()
 			}
@@ -151,9 +151,6 @@ func lowestSub(e *object.ElementRef) []byte {
 	return e.Sub
 }
 
-// Lacking reports whether the view has lacked rows in this run of eval. What was read since then may be wrong, so eval should return.
-func (s *Seeking) Lacking() bool { return len(s.lacks) > 0 }
-
 func (s *Seeking) commit() {
 	for key := range s.keys {
 		if k := &s.v.Keys[key]; k.Mixed() && slices.ContainsFunc(s.Writes, func(c object.Change) bool { return c.Key == key }) {
@@ -177,7 +174,19 @@ func NotifySought(o *Noting, ts []Touch) {
 type KeyRows struct {
 	*Seeking
 	Key int
+
+	earlier int // how many of the lacking rows Lacking ignores
 }
+
+// Apart returns the rows for a part of the operation that depends on no earlier read, such as one of many groups. Its Lacking ignores the
+// rows that those reads have lacked. Otherwise each run of eval would get only one part further.
+func (r KeyRows) Apart() KeyRows {
+	r.earlier = len(r.lacks)
+	return r
+}
+
+// Lacking reports whether the view has lacked rows in this run of eval. What was read since then may be wrong, so eval should return.
+func (r KeyRows) Lacking() bool { return len(r.lacks) > r.earlier }
 
 // State returns the key as the view has it, without the writes of the operation.
 func (r KeyRows) State() *object.KeyState { return &r.v.Keys[r.Key] }
@@ -222,8 +231,10 @@ func (r KeyRows) ask(sub []byte, row soughtRow) soughtRow {
 	return row
 }
 
+// inRange searches only the latest ranges, because an operation may have one for each of thousands of groups. A row in an earlier range is
+// read by its name.
 func (r KeyRows) inRange(sub []byte, exactly bool) bool {
-	for _, in := range r.ranges {
+	for _, in := range r.ranges[max(len(r.ranges)-ManyLoads, 0):] {
 		if in.key != r.Key || !in.span.Has(sub) {
 			continue
 		}

@@ -3,6 +3,7 @@ package command_test
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/rondokv/rondo/resp"
@@ -88,5 +89,39 @@ func TestGroupInfoReadsNoRangeForEachConsumer(t *testing.T) {
 	}
 	if summary := p.do("xpending x g").Elems; summary[0].Int != consumers || len(summary[3].Elems) != consumers {
 		t.Errorf("%d pending entries of %d consumers", summary[0].Int, len(summary[3].Elems))
+	}
+}
+
+// Each evaluation loads the whole read set again, so a command must not need an evaluation for each group or stream.
+func TestManyGroupsTakeFewEvaluations(t *testing.T) {
+	const many, most = 80, 8
+	p := newPartition(t, 1000)
+	var streams string
+	for i := range many {
+		p.do(fmt.Sprintf("xadd x %d f v", i+1))
+		p.do(fmt.Sprintf("xgroup create x g%d 0", i))
+		p.do(fmt.Sprintf("xreadgroup group g%d c count 3 streams x >", i))
+		p.do(fmt.Sprintf("xreadgroup group g0 c%d count 1 streams x >", i))
+
+		p.do(fmt.Sprintf("xgroup create s%d g 0 mkstream", i))
+		p.do(fmt.Sprintf("xadd s%d 1 f v", i))
+		p.do(fmt.Sprintf("xreadgroup group g c streams s%d >", i))
+		p.do(fmt.Sprintf("xadd s%d 2 f v", i))
+		streams += fmt.Sprintf("s%d ", i)
+	}
+	for _, line := range []string{
+		"xinfo groups x", "xinfo stream x full", "xinfo consumers x g0", "xpending x g0",
+		"xdelex x acked ids 2 1 2", "xdelex x delref ids 2 1 2", "xackdel x g0 acked ids 1 1", "xtrim x maxlen 5 acked", "xtrim x maxlen 5 delref",
+		"xreadgroup group g c streams " + streams + strings.Repeat("> ", many-1) + ">",
+		"xreadgroup group g c streams " + streams + strings.Repeat("0 ", many-1) + "0",
+		"xreadgroup group g d claim 0 streams " + streams + strings.Repeat("> ", many-1) + ">",
+	} {
+		op, evaluations := p.parser.queueText(line)[0], 1
+		for evaluations < many && p.attempt(op, showing{once: true}).m.WantsMore() {
+			evaluations++
+		}
+		if evaluations > most {
+			t.Errorf("%.40s takes %d evaluations", line, evaluations)
+		}
 	}
 }

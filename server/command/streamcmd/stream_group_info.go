@@ -151,7 +151,7 @@ func describeGroups(r command.KeyRows, describe func(g *group, f *resp.Fields)) 
 	rows := r.All(stream.Groups())
 	replies := make([]resp.Value, len(rows))
 	for i, row := range rows {
-		g := group{KeyRows: r, Group: stream.GroupOf(row.Name, row.Value)}
+		g := group{KeyRows: r.Apart(), Group: stream.GroupOf(row.Name, row.Value)}
 		var f resp.Fields
 		f.Add("name", resp.Bulk(g.Name))
 		describe(&g, &f)

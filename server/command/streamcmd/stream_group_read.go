@@ -49,7 +49,7 @@ func (r *StreamRead) Delivers(i int) bool {
 func (o *readGroup) eval(s *command.Seeking) resp.Value {
 	var found []resp.Value
 	for i, name := range o.StreamRead.Keys {
-		r := command.KeyRows{Seeking: s, Key: o.At(i)}
+		r := command.KeyRows{Seeking: s, Key: o.At(i)}.Apart()
 		if err := command.Mismatch(r.State(), object.TypeStream); err != "" {
 			return err.Value()
 		}

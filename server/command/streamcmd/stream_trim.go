@@ -343,9 +343,12 @@ func (t *groupTrim) planByPolicy() (p trimPlan) {
 // ackThrough acknowledges the entries up to an id in all groups. As in Redis, an id whose entry was removed earlier stays pending.
 func (t *groupTrim) ackThrough(last stream.ID) {
 	first, _ := t.stream.Floor.Next()
+	pending := make([][]stream.Pending, len(t.groups))
+	for i := range t.groups { // first, because each scan looks through all earlier writes
+		pending[i], _ = t.groups[i].selectPending(pendingFilter{from: first, to: last})
+	}
 	for i := range t.groups {
-		pending, _ := t.groups[i].selectPending(pendingFilter{from: first, to: last})
-		for _, p := range pending {
+		for _, p := range pending[i] {
 			if _, found := entryOf(t.rows, t.stream, p.ID); found {
 				t.groups[i].dropPending(p)
 			}
