@@ -68,7 +68,7 @@ route replace local %[1]s dev lo src %[2]s table local
 	return nil
 }
 
-// browser is Chromium with one page. Its steps are those of testdata/driver.js.
+// browser is Chromium or Firefox with one page. Its steps are those of testdata/driver.js.
 type browser struct {
 	t   *testing.T
 	in  *json.Encoder
@@ -76,11 +76,15 @@ type browser struct {
 }
 
 func startBrowser(t *testing.T) browser {
-	chromium := harness.Tool(t, cmp.Or(os.Getenv("CHROMIUM"), "chromium"))
+	kind, program := "chromium", cmp.Or(os.Getenv("CHROMIUM"), "chromium")
+	if firefox := os.Getenv("FIREFOX"); firefox != "" {
+		kind, program = "firefox", firefox
+	}
+	program = harness.Tool(t, program)
 	dir := t.TempDir()
 	harness.Tool(t, "npm")
 	harness.Must(t, installDriver(dir))
-	driver := exec.Command(harness.Tool(t, "node"), "driver.js", chromium, os.Getenv("SCREENSHOTS"))
+	driver := exec.Command(harness.Tool(t, "node"), "driver.js", kind, program, os.Getenv("SCREENSHOTS"))
 	driver.Dir, driver.Stderr = dir, os.Stderr
 	in, err := driver.StdinPipe()
 	if err != nil {

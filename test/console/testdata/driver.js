@@ -1,18 +1,23 @@
-// Reads one step on each line, as ["name", ...arguments], runs it in Chromium, and answers with {"value": ...} or {"error": "..."}.
+// Reads one step on each line, as ["name", ...arguments], runs it in a browser, and answers with {"value": ...} or {"error": "..."}.
 import { createInterface } from "node:readline";
-import { chromium } from "playwright-core";
+import { chromium, firefox } from "playwright-core";
 import { pretend } from "./large.js";
 
-const [executablePath, screenshots] = process.argv.slice(2);
+const [kind, executablePath, screenshots] = process.argv.slice(2);
 const timeoutMs = 60_000;
 const desk = { width: 1360, height: 900 };
 const phone = { width: 360, height: 740 };
 
-const browser = await chromium.launch({
-  executablePath,
-  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
-    "--host-resolver-rules=MAP node.test 127.0.0.1"],
-});
+const launchers = {
+  chromium: () => chromium.launch({
+    executablePath,
+    args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+      "--host-resolver-rules=MAP node.test 127.0.0.1"],
+  }),
+  // This channel drives an unpatched Firefox. playwright-core 1.66 needs emulation.setMediaFeaturesOverride, which Firefox ESR 153 lacks.
+  firefox: () => firefox.launch({ channel: "moz-firefox", executablePath, firefoxUserPrefs: { "network.dns.localDomains": "node.test" } }),
+};
+const browser = await launchers[kind]();
 let page;
 let problems = [];
 const held = [];
