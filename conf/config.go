@@ -209,7 +209,7 @@ type Config struct {
 	OutputBuffer     OutputLimits  // most unread bytes of one client
 	MaxMemoryClients ClientMemory  // of all clients together
 	KeyEvents        string        // classes of events that are published, as Redis writes them
-	WriteTimeout     time.Duration // a client that takes no byte of a waiting reply for so long is closed
+	WriteTimeout     time.Duration // how long a slow client may keep the snapshot of a long reply or an export
 	CommandTimeout   time.Duration // a client whose unfinished command comes in at less than 1 KB/s for so long is closed
 
 	SyncTransactions bool // a power cut cannot split a transaction

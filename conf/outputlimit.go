@@ -21,12 +21,12 @@ type PushLimits struct {
 }
 
 // outputLimit reads Redis's client-output-buffer-limit: four words for each class of clients, of which those that are not named keep theirs. A
-// single size is the limit of normal clients. Their soft limit and its seconds must be 0: write-timeout does that work.
+// single size is the limit of normal clients. Their soft limit and its seconds must be 0.
 func outputLimit(lo, hi int64, field func(*Config) *OutputLimits) codec {
 	k := size(lo, hi, func(c *Config) *int64 { return &field(c).Replies })
 	plain, bytes := k.set, k.redis
 	k.Kind, k.separator = KindLimit, " "
-	k.Expects = fmt.Sprintf("normal <hard limit from %s to %s> 0 0 (instead of a soft limit there is write-timeout), "+
+	k.Expects = fmt.Sprintf("normal <hard limit from %s to %s> 0 0 (replies have no soft limit), "+
 		"pubsub <hard limit> <soft limit> <seconds>, or both; 0: no limit", FormatSize(lo), FormatSize(hi))
 	k.set = func(c *Config, text string) bool {
 		f := strings.Fields(strings.ToLower(text))

@@ -254,7 +254,7 @@ func clientSettings() []Setting {
 			codec: clientMemory(),
 		}, {
 			Name: "write-timeout", Group: groupClients, Runtime: true,
-			Doc:   "Close a client that reads nothing of a waiting reply for this long. Closing can take three times as long.",
+			Doc:   "How long a client that reads nothing, or under 1 KB a second, may delay a very long reply or an export. The rest then waits in memory, within `client-output-buffer-limit`.",
 			codec: duration("a duration from 100ms to 24h, such as 60s", span{lo: 100 * time.Millisecond, hi: 24 * time.Hour}, func(c *Config) *time.Duration { return &c.WriteTimeout }),
 		}, {
 			Name: "command-timeout", Group: groupClients, Runtime: true,

@@ -105,13 +105,6 @@ func (s *session) LastCommand() *resp.Command { return s.lastCmd.Load() }
 // ServeNow serves a batch.
 func (s *session) ServeNow(batch [][][]byte) conn.Outcome { return s.Serve(batch, s.srv.nanos()) }
 
-// DropIfSlow checks a long reply that has sent some bytes in some time.
-func (s *session) DropIfSlow(took time.Duration, sent int64) (dropped, closing bool) {
-	w := longWriter{out: &s.out, clock: s.srv.conns}
-	dropped = w.dropIfSlow(s.srv.nanos()-int64(took), s.conn.BytesOut()-sent)
-	return dropped, s.out.closing
-}
-
 // SessionMemory is clientMemory with exported fields.
 type SessionMemory struct {
 	Query, Room, Multi, Output, Total, FD int64

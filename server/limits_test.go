@@ -23,7 +23,6 @@ import (
 	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/test/servertest"
-	"github.com/rondokv/rondo/test/testseed"
 )
 
 // limitedServer is a server with low limits.
@@ -41,18 +40,37 @@ func shortenTimeouts(r *servertest.Server) {
 	})
 }
 
-func TestClientThatNeverReads(t *testing.T) {
-	r := limitedServer(t)
-	other := r.DialCluster()
-	other.Want("OK", "SET", "big", strings.Repeat("x", 1<<20))
-	shortenTimeouts(r)
-	c := r.DialCluster()
-	_ = c.Conn.(*net.TCPConn).SetReadBuffer(4096)
-	b := bytes.Repeat(servertest.Encode("GET", "big"), testseed.Size(500, 40))
-	go func() { _, _ = c.Conn.Write(b) }()
-	servertest.Eventually(t, "the client that never reads is cut", func() bool { return r.Srv.Conns().Counters.Closed[conn.Unread].Load() == 1 })
-	servertest.Eventually(t, "its connection is gone", func() bool { return r.Srv.Sessions().Count() == 1 })
-	other.Want("PONG", "PING")
+// Only the limits of size close a client that does not read.
+func TestClientThatPausesLosesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count = 7
+		r := servertest.NewServer(t, narrowPorts)
+		shortenTimeouts(r)
+		other := r.DialCluster()
+		reader, subscriber := r.DialCluster(), r.DialCluster()
+		for _, c := range []net.Conn{reader.Conn, subscriber.Conn} {
+			narrow(c)
+			_ = c.SetDeadline(time.Now().Add(time.Hour))
+		}
+		value := strings.Repeat("x", 1<<20)
+		subscriber.Do("SUBSCRIBE", "news")
+		for range count {
+			other.Do("RPUSH", "jobs", value)
+			other.Want(":1", "PUBLISH", "news", value)
+		}
+		reader.Send(bytes.Repeat(servertest.Encode("LPOP", "jobs"), count))
+		time.Sleep(5 * time.Minute)
+		for i := range count {
+			reply, replyErr := reader.Read()
+			message, messageErr := subscriber.Read()
+			if replyErr != nil || messageErr != nil {
+				t.Fatalf("after %d values: %v, %v", i, replyErr, messageErr)
+			}
+			if reply.Str != value || message.Elems[2].Str != value {
+				t.Fatalf("value %d has changed", i)
+			}
+		}
+	})
 }
 
 // A client that reads slowly, but reads, is not disconnected.

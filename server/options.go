@@ -220,7 +220,7 @@ type Settings struct {
 	OutputBufferLimit int64 // the longest reply, and the most bytes that wait for a slow client
 	PubSubLimits      PushLimits
 	ClientMemory      ClientMemoryLimits
-	WriteTimeout      time.Duration // a client that takes no byte of a waiting reply for longer is disconnected
+	WriteTimeout      time.Duration // how long a slow client may keep the snapshot of a long reply or an export
 	// CommandTimeout is how long a command may stay unfinished if it arrives at less than 1 KB/s.
 	CommandTimeout time.Duration
 	// CloseOnTimeout closes a client's connection in place of a TIMEOUT reply.

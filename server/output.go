@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 	"unsafe"
 
 	"github.com/rondokv/rondo/cluster"
@@ -228,6 +227,7 @@ type longWriter struct {
 
 // send sends the reply that l describes. After an error nothing was sent.
 func (w *longWriter) send(all *cluster.Elements, l *command.Long) error {
+	defer w.out.conn.Hurry()()
 	if l.Sorted != nil {
 		return w.sendSorted(all, l)
 	}
@@ -235,8 +235,7 @@ func (w *longWriter) send(all *cluster.Elements, l *command.Long) error {
 }
 
 // stream sends the elements of a long collection as they are read. So the memory for them does not grow with their number, and
-// client-output-buffer-limit does not apply. Between two pieces, of writeAt bytes, nothing is held but the call's snapshot of the store: for
-// as long as the client reads, see dropIfSlow.
+// client-output-buffer-limit does not apply. Between two pieces, of writeAt bytes, nothing is held but the call's snapshot of the store.
 func (w *longWriter) stream(all *cluster.Elements, l *command.Long) error {
 	start, flushed := len(w.out.buf), false
 	n := l.Count
@@ -244,7 +243,7 @@ func (w *longWriter) stream(all *cluster.Elements, l *command.Long) error {
 		n *= 2
 	}
 	w.out.buf = resp.AppendAggregate(w.out.buf, l.As, n, w.out.proto)
-	left, began, before := l.Count, w.clock.Now(), w.out.conn.BytesOut()
+	left := l.Count
 	show := func(name []byte, e *object.ElementRow) bool {
 		if left--; left < 0 {
 			return false
@@ -277,7 +276,7 @@ func (w *longWriter) stream(all *cluster.Elements, l *command.Long) error {
 			w.out.flush()
 			flushed = true
 		}
-		if w.out.broken || w.dropIfSlow(began, before) {
+		if w.out.broken {
 			break
 		}
 	}
@@ -286,7 +285,7 @@ func (w *longWriter) stream(all *cluster.Elements, l *command.Long) error {
 
 // sendSorted sends the elements of a long collection in an order of the operation's. All are in memory by then. After an error nothing was sent.
 func (w *longWriter) sendSorted(all *cluster.Elements, l *command.Long) error {
-	began, before := w.clock.Now(), w.out.conn.BytesOut()
+	began := w.clock.Now()
 	values, err := l.Sorted(all)
 	w.walked += w.clock.Now() - began
 	if err != nil {
@@ -309,7 +308,7 @@ func (w *longWriter) sendSorted(all *cluster.Elements, l *command.Long) error {
 			continue
 		}
 		w.out.flush()
-		if w.out.broken || w.dropIfSlow(began, before) {
+		if w.out.broken {
 			return nil
 		}
 	}
@@ -324,15 +323,4 @@ func (w *longWriter) abandon(key object.KeyRef, err error) {
 	w.log.Error("a reply was broken off", "key", string(key.Name), "db", key.DB, "client", w.out.conn.RemoteAddr().String(), "error", err)
 	w.out.conn.RecordClose(conn.BrokenReply, "its reply could not be read to the end")
 	w.out.abort()
-}
-
-// dropIfSlow disconnects a client that takes a long reply at less than conn.MinRate. Its snapshot keeps deleted rows on the disk.
-func (w *longWriter) dropIfSlow(began, before int64) bool {
-	took, timeout := w.clock.Now()-began, int64(w.out.settings.Load().WriteTimeout)
-	if timeout <= 0 || took < timeout || w.out.conn.BytesOut()-before >= took/int64(time.Second)*conn.MinRate {
-		return false
-	}
-	w.out.conn.RecordClose(conn.Unread, "read a long reply too slowly")
-	w.out.abort()
-	return true
 }

@@ -8,10 +8,8 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/rondokv/rondo/server"
-	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -26,22 +24,6 @@ func TestLongReplyOfPairs(t *testing.T) {
 		c.Want(`[["a" "`+value+`"] ["a" "`+value+`"]]`, "HRANDFIELD", "h", "-2", "WITHVALUES")
 		c.Want(`{"a" "`+value+`"}`, "HGETALL", "h")
 	}
-}
-
-// A client that takes a long reply too slowly does not keep the snapshot for ever.
-func TestLongReplyTooSlow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := servertest.NewServer(t, func(o *server.Options) { o.Settings.WriteTimeout = time.Minute })
-		for _, c := range []struct {
-			ago  time.Duration
-			sent int64
-			cut  bool
-		}{{59 * time.Second, 0, false}, {2 * time.Minute, 120*conn.MinRate - 1, true}, {2 * time.Minute, 121 * conn.MinRate, false}} {
-			if dropped, closing := r.Srv.NewSession(server.ClusterMode).DropIfSlow(c.ago, c.sent); dropped != c.cut || closing != c.cut {
-				t.Errorf("%d bytes in %v: cut %v", c.sent, c.ago, closing)
-			}
-		}
-	})
 }
 
 // Messages and long replies do not mix, and messages stay in order, while many publish.

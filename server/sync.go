@@ -52,6 +52,7 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	if s.out.flush(); s.out.broken {
 		return resp.None()
 	}
+	defer s.conn.Hurry()()
 	source := &exportSource{s: s}
 	o := export.Options{Source: source, Client: s.conn, SpoolDir: s.srv.opt.SpoolDir, Version: s.srv.opt.Version}
 	if s.exportsSnapshot() {

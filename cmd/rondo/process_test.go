@@ -193,7 +193,7 @@ func TestStopInFlight(t *testing.T) {
 	const gets, size = 64, 1 << 20
 	for name, second := range map[string]bool{"one signal": false, "two signals": true} {
 		t.Run(name, func(t *testing.T) {
-			c := startChild(t, filepath.Join(t.TempDir(), "data"), "--shutdown-timeout", "300", "--write-timeout", "300s")
+			c := startChild(t, filepath.Join(t.TempDir(), "data"), "--shutdown-timeout", "300")
 			conn := c.dial(t)
 			ask(t, conn, fmt.Sprintf("*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n%s", size, strings.Repeat("x", size)), "+OK\r\n")
 			// This is more than the socket buffers hold, so the server cannot finish before the client reads.

@@ -122,7 +122,7 @@ func (t *translator) outputClass(e *entry, class []string) {
 		e.note(NotNeeded, "Rondo's replicas are not clients.")
 	case class[0] != "normal":
 		if t.set(e, name, strings.Join(class, " ")) {
-			e.note(Translated, "Subscribers have the same limits.")
+			e.note(Translated, "Subscribers have the same limits. maxmemory-clients also limits all clients together.")
 		}
 	case isZero(class[1]) && isZero(class[2]):
 		e.note(Manual, "Rondo always limits the unread replies of a client, to %s by default. Raise %s if a reply can be larger.",
@@ -132,7 +132,7 @@ func (t *translator) outputClass(e *entry, class []string) {
 			e.note(Translated, "The unread replies of a client may take %s.", conf.FormatSize(t.config.OutputBuffer.Replies))
 		}
 		if !isZero(class[2]) {
-			e.remark(Manual, "Rondo has no soft limit for replies; use write-timeout.")
+			e.remark(Manual, "Rondo has no soft limit for replies. Only the hard limit and maxmemory-clients close a client that is slow to read.")
 		}
 	}
 }

@@ -68,7 +68,7 @@ func Start(o Options) *Sentinel {
 		o: o, logins: server.LoginsOf(o.Server), clients: server.ClientsOf(o.Server), commands: commands(),
 		conns: conn.NewGroup(o.TLS, o.Log), closed: make(chan struct{}), sessions: map[int64]*session{},
 	}
-	s.conns.SetLimits(conn.Limits{MaxBulk: 16 << 10, QueryBuffer: 64 << 10, CommandTimeout: time.Minute, WriteTimeout: time.Minute, KeepAlive: time.Minute})
+	s.conns.SetLimits(conn.Limits{MaxBulk: 16 << 10, QueryBuffer: 64 << 10, CommandTimeout: time.Minute, KeepAlive: time.Minute})
 	s.update()
 	s.loops.Go(s.run)
 	return s

@@ -123,8 +123,7 @@ func (c *Conn) arm() {
 // Wake wakes a waiting read, so that it checks the limits and Group.Stop again. Any goroutine may call it.
 func (c *Conn) Wake() { _ = c.Conn.SetReadDeadline(time.Unix(1, 0)) }
 
-// Write writes all of b, or queues it for a client that is still sending. It fails if the client takes no byte for the write timeout.
-// Any goroutine may call it.
+// Write writes all of b, or queues it for a client that is still sending. Any goroutine may call it.
 func (c *Conn) Write(b []byte) (total int, err error) {
 	if len(b) == 0 {
 		return 0, nil // redcon flushes after each batch, although everything is written already

@@ -9,7 +9,8 @@
 // proto-max-bulk-len, client-query-buffer-limit, 64 KB for inline commands, and 10 arguments of 16 KB before AUTH. A connection
 // with an account stops reading while the memory of all clients is full.
 //
-// A write waits for a slow reader. It is queued only for a client that sends and does not read, so that the connection can read on.
+// A write waits for a slow reader, without a time limit. It is queued only for a client that sends and does not read, so that the
+// connection can read on, and for a writer that holds a snapshot.
 //
 // A command that is unfinished for longer than the command timeout (60 s) must arrive at 1 KB/s or more, otherwise the connection is
 // closed; Redis would wait for ever. Between commands only the setting timeout closes a connection. Deadlines are set rarely and checked

@@ -44,7 +44,7 @@ type Limits struct {
 
 	IdleTimeout    time.Duration
 	CommandTimeout time.Duration // how long a command may stay unfinished if it arrives at less than MinRate
-	WriteTimeout   time.Duration // how long a client may take no byte of a reply
+	WriteTimeout   time.Duration // how long a slow client may delay a writer that holds a snapshot
 	KeepAlive      time.Duration
 }
 

@@ -26,7 +26,8 @@ const (
 //
 // A full socket normally delays the caller, so a slow reader costs no memory. But many clients send a whole pipeline before they
 // read, and would wait for the server while the server waits for them. So if a client takes nothing while its commands pile up,
-// writes go to the backlog. They are delayed again as soon as the client reads.
+// writes go to the backlog. They are delayed again as soon as the client reads. The same holds for a slow client whose writer
+// holds a snapshot: see Conn.Hurry. No write has a time limit.
 type sender struct {
 	socket  net.Conn
 	quick   quickWriter
@@ -34,8 +35,24 @@ type sender struct {
 	cut     func(Cause, string) // closes the connection at a limit
 	done    <-chan struct{}     // closed when the connection is shut down
 	backlog backlog
-	takenAt atomic.Int64 // Group.Now when a full socket last took bytes, or became full
-	addedAt atomic.Int64 // Group.Now when the backlog last grew
+	takenAt atomic.Int64          // Group.Now when a full socket last took bytes, or became full
+	addedAt atomic.Int64          // Group.Now when the backlog last grew
+	hurry   atomic.Pointer[hurry] // nil: the writer may wait for ever
+}
+
+// hurry is the start of a reply that holds a snapshot of the store.
+type hurry struct {
+	began   int64        // Group.Now
+	written func() int64 // bytes since then, including the backlog
+}
+
+// Hurry says that the caller holds a snapshot, which keeps deleted rows on the disk, until it calls end. If the client takes no byte for
+// the write timeout, or has taken less than MinRate for that long, the rest goes to the backlog. So the caller finishes, or the client is
+// closed at the limit of the backlog.
+func (c *Conn) Hurry() (end func()) {
+	before := c.BytesOut()
+	c.sender.hurry.Store(&hurry{began: c.group.Now(), written: func() int64 { return c.BytesOut() - before }})
+	return func() { c.sender.hurry.Store(nil) }
 }
 
 // Write writes or queues all of b.
@@ -55,7 +72,7 @@ func (s *sender) Write(b []byte) (n int, err error) {
 	}
 	s.takenAt.Store(s.group.Now())
 	more, err := s.send(b[n:], func(rest []byte) (bool, error) {
-		if !s.inputWaits() {
+		if !s.mustQueue() {
 			return false, nil
 		}
 		return s.add(rest)
@@ -87,7 +104,7 @@ func (s *sender) send(b []byte, divert func(rest []byte) (bool, error)) (sent in
 		if n > 0 {
 			continue
 		}
-		diverted, err := false, s.checkTimeout()
+		diverted, err := false, s.checkOpen()
 		if err == nil && divert != nil {
 			diverted, err = divert(b[sent:])
 		}
@@ -140,33 +157,41 @@ func (s *sender) add(b []byte) (added bool, _ error) {
 // finish waits until the backlog is written or given up. The connection reads nothing more.
 func (s *sender) finish() {
 	for s.backlog.active() && s.backlog.wait(longestPoll) == nil {
-		_ = s.checkDeadlock(deadlockTime, Unread, unreadReason) // the cut ends the backlog
+		_ = s.checkDeadlock(deadlockTime, Unread, "did not read its last replies") // the cut ends the backlog
 	}
 }
 
-const unreadReason = "did not read its replies"
-
-// checkTimeout returns an error if a write may wait no longer.
-func (s *sender) checkTimeout() error {
+// checkOpen returns an error if the connection was shut down.
+func (s *sender) checkOpen() error {
 	select {
 	case <-s.done:
 		return net.ErrClosed
 	default:
+		return nil
 	}
-	if timeout := s.group.limits.Load().WriteTimeout; timeout > 0 && s.standstill() >= timeout {
-		s.cut(Unread, unreadReason)
-		return errLimit
-	}
-	return nil
 }
 
 // checkDeadlock closes the connection if the client and the server have waited for each other for some time.
 func (s *sender) checkDeadlock(after time.Duration, cause Cause, why string) error {
-	if s.standstill() < after || !s.inputWaits() {
+	if s.standstill() < after || !s.mustQueue() {
 		return nil
 	}
 	s.cut(cause, why)
 	return errLimit
+}
+
+// mustQueue reports whether the writer cannot wait for the client.
+func (s *sender) mustQueue() bool { return s.overdue() || s.inputWaits() }
+
+// overdue reports whether the client has delayed a writer that holds a snapshot for too long.
+func (s *sender) overdue() bool {
+	h, timeout := s.hurry.Load(), s.group.limits.Load().WriteTimeout
+	if h == nil || timeout <= 0 {
+		return false
+	}
+	took := time.Duration(s.group.Now() - h.began)
+	slow := h.written()-s.backlog.size() < int64(took/time.Second)*MinRate
+	return took >= timeout && (slow || s.stall() >= timeout)
 }
 
 // inputWaits reports whether the client may be blocked in a write.

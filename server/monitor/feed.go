@@ -28,16 +28,21 @@ type Feed struct {
 	account  *quota.Account // nil after stop
 }
 
-// Start begins to write the lines on a goroutine of group. That goroutine calls disconnect if a write fails or the queue
-// overflows. Later calls do nothing. Only the connection's goroutine calls Start.
+// Start begins to write the lines on goroutines of group. They call disconnect if a write fails or the queue
+// overflows. disconnect must stop the feed. Later calls do nothing. Only the connection's goroutine calls Start.
 func (f *Feed) Start(group *sync.WaitGroup, write func([]byte) error, disconnect func()) {
 	if f.started {
 		return
 	}
 	f.started = true
 	group.Go(func() {
-		err := f.run(write)
-		if err != nil || f.slow.Load() {
+		if err := f.run(write); err != nil {
+			disconnect()
+		}
+	})
+	group.Go(func() { // the write to a client that reads nothing never returns
+		<-f.done
+		if f.slow.Load() {
 			disconnect()
 		}
 	})

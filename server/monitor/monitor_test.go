@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rondokv/rondo/resp"
@@ -122,4 +124,22 @@ func TestSlowMonitorIsCut(t *testing.T) {
 	if !quick.slow.Load() {
 		t.Error("many short lines are not bounded")
 	}
+}
+
+// The write to a client that reads nothing ends only with its connection.
+func TestStuckMonitorIsDisconnected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var h Hub
+		var group sync.WaitGroup
+		closed := make(chan struct{})
+		write := func([]byte) error { <-closed; return nil }
+		h.Subscribe(1, nil).Start(&group, write, func() { close(closed) })
+		h.publish([]byte("x"))
+		synctest.Wait()
+		for range maxQueuedLines + 1 {
+			h.publish([]byte("x"))
+		}
+		<-closed
+		group.Wait()
+	})
 }

@@ -122,7 +122,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 // TestSecondSignalEndsAtOnce holds a stop up by replies that are on their way:
 // more than the buffers of both sides hold, to a client that does not read.
 func TestSecondSignalEndsAtOnce(t *testing.T) {
-	node := harness.StartRondo(t, harness.Options{Flags: []string{"--shutdown-timeout", "300", "--write-timeout", "300s"}})
+	node := harness.StartRondo(t, harness.Options{Flags: []string{"--shutdown-timeout", "300"}})
 	c := harness.Dial(t, node.Clients)
 	c.Do("SET", "k", "v")
 	c.Do("SET", "big", strings.Repeat("b", 1<<20))

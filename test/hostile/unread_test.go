@@ -27,7 +27,22 @@ func testUnread(t *testing.T, n *target) {
 			wg.Go(func() { untilCut(t, n.Clients, gets) })
 		}
 		wg.Wait()
-		t.Logf("all cut after %.1f s, write-timeout is %v; INFO counts %d so far", time.Since(begin).Seconds(), writeTimeout, n.counted(t, "closed_unread_reply"))
+		t.Logf("all cut after %.1f s; INFO counts %d so far", time.Since(begin).Seconds(), n.counted(t, "closed_output_buffer_limit"))
+	})
+
+	const silent = 100
+	n.scenario(t, "clients that ask once and never read", silent*mb, func(t *testing.T) {
+		for range silent {
+			c := dial(t, n.Clients)
+			defer func() { _ = c.Close() }()
+			if _, err := c.Write(gets[:len(gets)/50]); err != nil {
+				t.Fatal(err)
+			}
+		}
+		<-time.After(writeTimeout + time.Second)
+		if connected := n.connected(t) - n.clients; connected < silent {
+			t.Errorf("%d of %d clients are left, although none has reached a limit", connected, silent)
+		}
 	})
 
 	n.scenario(t, "reply over the output limit", outputLimit, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -168,14 +169,20 @@ func closesAfter(value, sent string) func(*trial) {
 	}
 }
 
+// checkWriteTimeout leaves a reply unread that is longer than the sockets and the output limit. It holds a snapshot.
 func checkWriteTimeout(x *trial) {
-	x.conn.Do("SET", "k", strings.Repeat("v", 1<<20))
+	fields, value := []string{"HSET", "long"}, strings.Repeat("v", 5000)
+	for i := range 4000 {
+		fields = append(fields, strconv.Itoa(i), value)
+	}
+	x.conn.Do(fields...)
+	x.conn.Do("CONFIG", "SET", "client-output-buffer-limit", "1mb")
 	x.set("100ms")
-	err := x.dial().Send([]byte(strings.Repeat("GET k\r\n", 64)))
+	err := x.dial().Send([]byte("HGETALL long\r\n"))
 	if err != nil {
 		x.Fatal(err)
 	}
-	await(x.T, "the client is closed", func() bool { return strings.Contains(x.do("INFO everything"), "closed_unread_reply:1") })
+	await(x.T, "the client is closed", func() bool { return strings.Contains(x.do("INFO everything"), "closed_output_buffer_limit:1") })
 }
 
 // checkKeepAlive reads the timer of the node's socket from Linux: 00 is none, and 02 is the keep-alive timer.

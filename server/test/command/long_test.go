@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -175,6 +176,23 @@ func TestLongReplyOfOneInstant(t *testing.T) {
 	}
 	c.Want(`["new" "new"]`, "HGETALL", "{l}h")
 	servertest.Eventually(t, "the snapshot is closed", func() bool { return store.open.Load() == 0 })
+}
+
+// A client that does not read keeps no snapshot. The rest of its reply waits in memory, within the limit.
+func TestUnreadLongReplyFreesItsSnapshot(t *testing.T) {
+	for limit, fits := range map[int64]bool{64 << 20: true, 1 << 20: false} {
+		store := new(countedStore)
+		r := servertest.NewServerOver(t, func(s *servertest.FailingStore) cluster.Store { store.FailingStore = s; return store })
+		c := r.DialCluster()
+		names := longHash(c, 3000, 0, strings.Repeat("v", 5000)) // 15 MB: more than the sockets hold
+		r.Configure(func(s *server.Settings) { s.WriteTimeout, s.OutputBufferLimit = 100*time.Millisecond, limit })
+		c.Send(servertest.Encode("HGETALL", "{l}h"))
+		servertest.Eventually(t, "the snapshot is closed", func() bool { return store.taken.Load() == 1 && store.open.Load() == 0 })
+		v, err := c.Read()
+		if whole := err == nil && len(v.Elems) == 2*len(names); whole != fits {
+			t.Errorf("with a limit of %d: %d values, %v", limit, len(v.Elems), err)
+		}
+	}
 }
 
 // Where the rest of a reply cannot be read, the client must not take what follows for it.
