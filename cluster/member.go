@@ -58,6 +58,8 @@ type Peers interface {
 	Peer(object.NodeID) local.Peer
 	// Distance returns the round trip to a peer without any load.
 	Distance(object.NodeID) time.Duration
+	// Silent reports whether the link to a peer is down for lack of answers, as in a split. The link to a killed process breaks instead.
+	Silent(object.NodeID) bool
 	// AnnounceSickness spreads this node's state to all members.
 	AnnounceSickness(sickness.State)
 }
@@ -89,5 +91,6 @@ func (nobody) Linked(object.NodeID) bool                        { return false }
 func (nobody) Crowded(object.NodeID) bool                       { return false }
 func (nobody) TakesLong(object.NodeID, int, time.Duration) bool { return true }
 func (nobody) Peer(object.NodeID) local.Peer                    { return local.Peer{} }
+func (nobody) Silent(object.NodeID) bool                        { return false }
 func (nobody) Distance(object.NodeID) time.Duration             { return 0 }
 func (nobody) AnnounceSickness(sickness.State)                  {}

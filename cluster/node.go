@@ -183,9 +183,9 @@ func (n *Node) openParts(ctx context.Context, o *Options) {
 	n.warmer = newWarmer(n, o)
 	n.prefetcher = prefetcher{partitions: n.partitions, store: n.store, counts: &n.counts, secret: n.secret, warmer: n.warmer}
 	n.pubsub = pubsub.New(pubsub.Options{
-		Links: n.links, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
+		Links: n.links, Life: v.Inc, Header: func() wire.Header { return v.Header(0) }, Members: v.Others, Wait: o.Timeout,
 		Holds: func(slot object.Slot) bool { return v.Owns(v.ID, slot) }, Epoch: func() uint64 { return uint64(v.Ring().Epoch()) },
-		Near: v.Near, Overdue: n.lateness.Overdue, Suspect: n.lateness.Expect,
+		Near: v.Near, Overdue: n.lateness.Overdue, Suspect: n.lateness.Expect, Silent: n.peers.Silent,
 	})
 	n.links = watchedLinks{n.links, n.lateness} // the parts above send no requests
 	n.replica = newSlotReplica(ctx, n, o.Sizes)

@@ -199,6 +199,7 @@ func resetCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 }
 
 func quitCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
+	s.stopListening()
 	s.closeAfterReply()
 	return resp.OK()
 }

@@ -36,18 +36,46 @@ type replyWriter struct {
 	memory   *quota.Account
 	settings *atomic.Pointer[Settings]
 	box      push.Outbox
-	// announcing are the subscriptions that other nodes may not know yet. Nothing is written before they do, and only commands that subscribe
-	// or unsubscribe may run. So the subscriptions of a pipeline share one round trip.
+	// announcing are the changes of subscriptions that other nodes may not know yet. Nothing is written before they do, and only commands that
+	// subscribe or unsubscribe may run. So the changes of a pipeline share one round trip.
 	announcing []*pubsub.Told
+	// leaving is the hub, while the client has departures that wait for announcing. buf then has only their replies.
+	leaving *push.Hub
 	// published is executor.Executor.Published. Nothing is written before it is confirmed, so a pipeline waits once.
 	published *pubsub.Delivery
 }
 
+// awaitSubscriptions waits for the other nodes. It then ends the client's departures, and writes their last messages ahead of the buffer.
 func (w *replyWriter) awaitSubscriptions() {
 	for _, announcement := range w.announcing {
 		announcement.Wait()
 	}
 	w.announcing = nil
+	if hub := w.leaving; hub != nil {
+		w.leaving = nil
+		hub.EndDepartures(&w.box)
+		w.box.Drain(w.write)
+	}
+}
+
+// depart follows the announcement that the client has left subscriptions. The next reply follows their last messages. REQUIRES: w.box.Held.
+func (w *replyWriter) depart(hub *push.Hub, announcement *pubsub.Told) {
+	if w.leaving == nil && !announcement.Pending() {
+		hub.EndDepartures(&w.box)
+		w.writePushes()
+		return
+	}
+	if w.leaving == nil {
+		w.flush()
+	}
+	w.announcing, w.leaving = append(w.announcing, announcement), hub
+}
+
+// endDepartures is awaitSubscriptions, if the client has departures.
+func (w *replyWriter) endDepartures() {
+	if w.leaving != nil {
+		w.awaitSubscriptions()
+	}
 }
 
 // abort ends the connection without sending anything more.
@@ -187,6 +215,7 @@ func (w *replyWriter) emitPushes() {
 	if w.box.QueuedBytes() == 0 {
 		return
 	}
+	w.endDepartures()
 	w.box.Drain(func(b []byte) {
 		if len(w.buf)+len(b) < writeAt {
 			w.buf = append(w.buf, b...)

@@ -62,6 +62,7 @@ func subscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	}
 	s.out.box.Open()
 	s.out.box.Hold()
+	s.out.endDepartures()
 	reply, announcement := s.srv.hub.Subscribe(&s.out.box, t, args[1:], whole)
 	if announcement.Pending() {
 		s.out.announcing = append(s.out.announcing, announcement)
@@ -82,13 +83,13 @@ func (s *session) eventShare() *push.Share {
 	return &push.Share{History: s.srv.history, Layout: s.srv.opt.Layout, Local: local, Version: s.exec.Topology.Version, Missing: m.Missing}
 }
 
-// unsubscribeCommand is UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. No message of a channel follows the reply.
+// unsubscribeCommand is UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. Every message that has counted the client precedes the reply.
 func unsubscribeCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.out.box.Open()
 	s.out.box.Hold()
-	reply := s.srv.hub.Unsubscribe(&s.out.box, push.TopicOf(c), args[1:])
+	reply, announcement := s.srv.hub.Unsubscribe(&s.out.box, push.TopicOf(c), args[1:])
 	s.countListening()
-	s.out.writePushes()
+	s.out.depart(s.srv.hub, announcement)
 	return reply
 }
 
@@ -102,9 +103,10 @@ func (s *session) seesWhole() bool { return s.port == plainMode || s.plain }
 func (s *session) stopListening() {
 	if s.out.box.IsOpen() {
 		s.out.box.Hold()
-		s.srv.hub.UnsubscribeAll(&s.out.box)
+		announcement := s.srv.hub.LeaveAll(&s.out.box)
 		s.countListening()
-		s.out.writePushes()
+		s.out.depart(s.srv.hub, announcement)
+		s.out.endDepartures()
 	}
 }
 

@@ -29,6 +29,12 @@ func (m *Membership) Distance(to object.NodeID) time.Duration {
 	return 0
 }
 
+// Silent implements cluster.Peers.
+func (m *Membership) Silent(id object.NodeID) bool {
+	links := m.links.Load()
+	return links != nil && links.Silent(id)
+}
+
 // TakesLong implements cluster.Links.
 func (m *Membership) TakesLong(to object.NodeID, size int, within time.Duration) bool {
 	links := m.links.Load()

@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -35,7 +34,7 @@ func (d *Delivery) add(x *Exchange, p *peer) {
 func (x *Exchange) Expect(m *Message, d *Delivery) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	x.eachListenerLocked(m, func(p *peer, _ int) { d.add(x, p) })
+	x.eachListenerLocked(m, func(l *listener, _ int) { d.add(x, l.peer) })
 }
 
 // Await returns when the nodes have confirmed all that this node has sent them, and empties the set. It does not wait for a node that is
@@ -57,31 +56,29 @@ func (d *Delivery) Await() {
 
 // confirmations are the open requests that a peer confirm this node's notices.
 type confirmations struct {
-	mu        sync.Mutex      // taken after the exchange's lock, and before peer.sending
+	mu        sync.Mutex      // taken after the exchange's lock, and before stream.mu
 	open      []*confirmation // by number
 	skipUntil time.Time
 }
 
 type confirmation struct {
 	peer   *peer
-	number uint64 // of the request's notice
+	number uint64 // of the latest notice before the request
 	done   chan struct{}
 }
 
 // askToConfirm sends a request behind the earlier notices. It returns nil if nobody should wait for the peer.
 func (x *Exchange) askToConfirm(p *peer) *confirmation {
-	if !x.o.Near(p.id) || x.overdue(p) || x.o.Links.Crowded(p.id) {
+	if !x.o.Near(p.id) || x.overdue(p) || p.route.crowded() {
 		return nil
 	}
-	x.mu.RLock() // the request must not come between the notices of a list
-	defer x.mu.RUnlock()
 	cs := &p.confirmations
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if p.asks || time.Now().Before(cs.skipUntil) {
+	if time.Now().Before(cs.skipUntil) {
 		return nil
 	}
-	number, sent := x.send(p, whatInterest, []byte{listWaits}, false)
+	number, sent := p.stream.probe()
 	if !sent {
 		return nil
 	}
@@ -129,5 +126,5 @@ func (cs *confirmations) giveUp() {
 	cs.mu.Lock()
 	cs.skipUntil = time.Now().Add(skipFor)
 	cs.mu.Unlock()
-	cs.end(math.MaxUint64)
+	cs.end(everything)
 }

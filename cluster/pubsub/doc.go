@@ -3,17 +3,19 @@
 //
 // # Notices
 //
-// Everything travels in wire.Notices. Those from one node to another are numbered from 1 (Header.ID), in the order in which they are sent, and
-// Header.Asker is the incarnation of the sender. The receiver drops what is older than the latest that it has seen. So a message arrives at most
-// once, and in order, even while a connection is replaced by another.
+// Everything travels in wire.Notices. Those from one node to another form a stream: they are numbered (Header.ID), and Header.Asker is the
+// incarnation of the sender. The receiver takes only the next number, or a begin. The sender repeats what a status does not confirm. So a
+// message arrives once and in order, also while the route changes. Statuses have no number.
 //
 //	what       body
 //	1 interest flags u8 | (topic u8 | uvarint clients | uvarint whole | uvarint length | name)*
-//	           flags: 1 this begins the list anew, 2 the list ends here, 4 the sender waits for word that this has arrived
+//	           flags: 1 the list or the change ends here, and the receiver shall send a status
 //	           the name of topic 4 is the sender's notify-keyspace-events,
 //	           and the name of topic 5 is its scope: 2,048 bytes, in which slot s is bit s%8 of byte s/8
-//	2 again    nothing: the receiver shall send its whole list
-//	3 heard    u64: the latest number that has arrived
+//	2 begin    (topic u8 | uvarint number | uvarint length | name)*: the latest dropped message of each subscription; topic 0: of any
+//	           the sender's whole list follows
+//	3 status   flags u8 | sent | last | attempt | life | received | echo | ignored, all uvarints: see type status
+//	           flags: 1 a probe, 2 a gap
 //	4 message  flags u8 | topic u8 | uvarint length | name | [id u64] | [hlc u64] | payload to the end
 //	           flags: 1 a keyspace event, 2 it has an id, 4 a Spare, 8 a Substitute
 //	           16 it has the hlc of its write, 32 that write is contested, 64 it is spanning
@@ -21,18 +23,19 @@
 //	           flags: 1 the message begins, 2 it ends
 //	6 question u64: the id of a round
 //	7 answer   u64: that id
+//	8 relay    receiver u64 | incarnation u64 | number u64 | what u8 | body: a notice that a third node shall pass on
+//	9 relayed  sender u64 | the same: that notice, from the third node
 //
-// A change of the list is sent at once. A gap in the numbers means that notices were lost: the receiver forgets what it knows
-// and asks for the whole list. Losses at the end show no gap, so the sender repeats its list until it hears that the list has arrived.
+// A change of the list is sent at once. A node that lacks a peer's list sends that peer every message.
 //
 // # Subscribing
 //
 // A client is told that it has subscribed when all reachable nodes that follow the name know (Told.Wait).
-// So it gets what is published anywhere after that.
+// So it gets what is published anywhere after that. A client that unsubscribes waits likewise, and gets its messages meanwhile.
 //
 // # Order
 //
-// A publisher's node asks for a confirmation that its messages have arrived, by an empty change of its list (Delivery). A subscriber's node
+// A publisher's node asks for a confirmation that its messages have arrived, by a probe (Delivery). A subscriber's node
 // asks all nodes for the messages of their open writes (Exchange.BeginRound).
 //
 // # Shard channels
@@ -46,9 +49,10 @@
 //
 // # Losses
 //
-// Nothing is sent again. A message is lost for a node to which there is no link or whose queue is crowded, and for one that does not know
-// notices. Publish never waits. The User may send a message from two nodes under one ID, and must then deliver only one of them.
+// Publish never waits. A node drops its queue for a peer that is unreachable for long, or far behind. Invariant: a subscription that may have
+// missed a message is passed to User.Missed. docs/design/fanout.md#lost-messages lists the cases, and the one exception.
 //
-// Messages above 128 KiB travel in pieces, since long messages are overtaken by short ones. Those above 16 MiB are sent whole, because many
-// pieces would fill the queue that operations need; later messages of the same publisher may overtake them.
+// The User may send a message from two nodes under one ID, and must then deliver only one of them.
+//
+// Messages above 128 KiB travel in pieces, since a link lets short frames overtake long frames.
 package pubsub

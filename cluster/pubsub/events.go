@@ -1,11 +1,6 @@
 package pubsub
 
-import (
-	"maps"
-	"slices"
-	"strings"
-	"sync"
-)
+import "sync"
 
 // eventSetting is this node's value of notify-keyspace-events. It travels in the list of interests, as a name of the topic eventLetters.
 type eventSetting struct {
@@ -39,7 +34,10 @@ func (x *Exchange) WatchEvents(fn func(letters string)) {
 }
 
 func (x *Exchange) showEventsLocked() {
-	if x.eventWatcher != nil {
-		x.eventWatcher(strings.Join(slices.Collect(maps.Keys(x.names[eventLetters])), ""))
+	if x.eventWatcher == nil {
+		return
 	}
+	all := ""
+	x.eachLocked(eventLetters, func(letters string) { all += letters })
+	x.eventWatcher(all)
 }

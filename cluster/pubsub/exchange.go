@@ -66,16 +66,18 @@ const (
 )
 
 // Links send messages to other nodes. Send never blocks; false: the message was not sent. Crowded reports whether the queue to a node is so
-// full that nothing should be added that may be left out.
+// full that nothing should be added that can wait. Linked reports whether the link to a node works in both directions.
 type Links interface {
 	Send(to object.NodeID, m wire.Message) bool
 	Crowded(to object.NodeID) bool
+	Linked(to object.NodeID) bool
 }
 
 // Options are the parameters of New.
 type Options struct {
 	Links Links
-	// Header returns the header of a notice, with the node's incarnation as the Asker.
+	Life  object.Incarnation
+	// Header returns the header of a notice, with Life as the Asker.
 	Header func() wire.Header
 	// Members returns the other members of the ring. It is called with a lock held.
 	Members func() []object.NodeID
@@ -88,6 +90,8 @@ type Options struct {
 	// Overdue reports whether a node has stopped answering. Suspect makes this node find that out.
 	Overdue func(object.NodeID) bool
 	Suspect func(object.NodeID)
+	// Silent reports whether the link to a node is down for lack of answers. The link to a killed process breaks instead.
+	Silent func(object.NodeID) bool
 	// Wait is how long Told.Wait waits at most; 0: 800 ms.
 	Wait time.Duration
 }
@@ -97,6 +101,10 @@ type Exchange struct {
 	o    Options
 	user atomic.Pointer[User]
 	lost atomic.Int64
+
+	started     time.Time
+	publishedAt atomic.Int64  // one more than the ns from started to the latest message or skipped event; 0: there was none
+	epoch       atomic.Uint64 // for which all members have a peer
 
 	events eventSetting
 	writes openWrites
@@ -108,6 +116,11 @@ type Exchange struct {
 	names     [topics]map[string][]listener // by name
 	waiters   map[*Told]struct{}
 	following following
+	unlisted  []*peer // with asks set
+	// usedNumbers is the latest number of any deleted stream. A node that returns may still remember that number.
+	usedNumbers uint64
+	tickedAt    time.Time
+	isolated    bool // at the latest tick
 	// eventWatcher is the argument of WatchEvents; it may be nil.
 	eventWatcher func(letters string)
 }
@@ -120,6 +133,8 @@ type User struct {
 	Slot func(channel []byte) object.Slot
 	// Deliver takes a message of another node. It must not block, and may keep the message.
 	Deliver func(m *Message)
+	// Missed takes subscriptions that may have missed a message, before any later message is delivered. It must not block.
+	Missed func(names []Name)
 	// Down is called when a node has become unreachable. It must not block, and may be nil.
 	Down func()
 }
@@ -128,14 +143,18 @@ type User struct {
 type listener struct {
 	peer *peer
 	Interest
+	names []Name // only its own name, shared by the notices of its messages
 }
+
+// reachable reports whether the listener's clients count. The clients of an unreachable node may be gone.
+func (l listener) reachable() bool { return l.peer.route.open() }
 
 // New returns an exchange that has no user yet.
 func New(o Options) *Exchange {
 	if o.Wait == 0 {
 		o.Wait = 800 * time.Millisecond
 	}
-	x := &Exchange{o: o, peers: make(map[object.NodeID]*peer), waiters: make(map[*Told]struct{})}
+	x := &Exchange{o: o, started: time.Now(), peers: make(map[object.NodeID]*peer), waiters: make(map[*Told]struct{})}
 	for t := range x.own {
 		x.own[t], x.names[t] = make(map[string]Interest), make(map[string][]listener)
 	}
@@ -145,7 +164,7 @@ func New(o Options) *Exchange {
 // Attend sets the user. Messages that arrive before are lost.
 func (x *Exchange) Attend(u User) { x.user.Store(&u) }
 
-// Lost returns how many messages were not sent to a node that has subscribers for them.
+// Lost returns how many messages this node has dropped for nodes that were still running.
 func (x *Exchange) Lost() int64 { return x.lost.Load() }
 
 // Publish sends a message to the other nodes that have subscribers for it, and returns how many these are. An event counts only clients that
@@ -158,57 +177,69 @@ func (x *Exchange) PublishFor(d *Delivery, m *Message) (clients int) {
 	if m.Topic == Shard {
 		x.Follow(m.Name)
 	}
+	x.meetMembers()
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	to := make([]*peer, 0, 8)
-	x.eachListenerLocked(m, func(p *peer, n int) {
+	x.Skip() // for the subscribers that this node does not know yet
+	to := make([]target, 0, 8)
+	find := func(p *peer) int { return slices.IndexFunc(to, func(t target) bool { return t.peer == p }) }
+	x.eachListenerLocked(m, func(l *listener, n int) {
 		clients += n
-		if !slices.Contains(to, p) {
-			to = append(to, p)
+		if i := find(l.peer); i >= 0 {
+			to[i].names = slices.Concat(to[i].names, l.names)
+		} else {
+			to = append(to, target{l.peer, l.names})
+			d.add(x, l.peer)
 		}
 	})
-	unsure := x.unsureLocked(m)
-	if len(to)+len(unsure) == 0 {
+	for _, p := range x.unsureLocked(m) {
+		if find(p) < 0 {
+			to = append(to, target{peer: p})
+		}
+	}
+	if len(to) == 0 {
 		return 0
 	}
 	body := appendMessage(nil, m)
-	for _, p := range to {
-		sent := !x.o.Links.Crowded(p.id) && x.sendBody(p, body)
-		if sent {
-			d.add(x, p)
-		} else if m.Copy != Spare {
-			x.lost.Add(1)
-		}
-	}
-	for _, p := range unsure {
-		if !slices.Contains(to, p) && !x.o.Links.Crowded(p.id) {
-			x.sendBody(p, body)
-		}
+	for _, t := range to {
+		t.peer.stream.addMessage(body, t.names)
 	}
 	return clients
+}
+
+// target is a node that gets a message, with the subscriptions that the message matches there.
+type target struct {
+	peer  *peer
+	names []Name
 }
 
 // Receivers returns what Publish would return, and sends nothing. It counts only the clients of one other node, unless that is 0.
 func (x *Exchange) Receivers(m *Message, node object.NodeID) (clients int) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	x.eachListenerLocked(m, func(p *peer, n int) {
-		if node == 0 || p.id == node {
+	x.eachListenerLocked(m, func(l *listener, n int) {
+		if node == 0 || l.peer.id == node {
 			clients += n
 		}
 	})
 	return clients
 }
 
-// eachListenerLocked calls fn for each node and each name under which clients of that node get a message.
-func (x *Exchange) eachListenerLocked(m *Message, fn func(p *peer, clients int)) {
+// eachListenerLocked calls fn for each node and each name under which clients of that node get a message. clients is how many of them count.
+func (x *Exchange) eachListenerLocked(m *Message, fn func(l *listener, clients int)) {
+	visit := func(l *listener, clients int) {
+		if !l.reachable() {
+			clients = 0
+		}
+		fn(l, clients)
+	}
 	each := func(ls []listener) {
 		for i := range ls {
 			switch l := &ls[i]; {
 			case !m.Event:
-				fn(l.peer, l.Clients)
+				visit(l, l.Clients)
 			case l.Whole > 0, m.Copy == Original && l.Partial() > x.own[l.Topic][l.Name].Partial():
-				fn(l.peer, l.Whole)
+				visit(l, l.Whole)
 			}
 		}
 	}
@@ -224,9 +255,10 @@ func (x *Exchange) eachListenerLocked(m *Message, fn func(p *peer, clients int))
 
 // Wanted reports whether another node may have subscribers for events. It is cheap, for those who would have to make the event first.
 func (x *Exchange) Wanted() bool {
+	x.meetMembers()
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	return len(x.names[Channel]) > 0 || len(x.names[Pattern]) > 0
+	return len(x.names[Channel]) > 0 || len(x.names[Pattern]) > 0 || len(x.unlisted) > 0
 }
 
 // Clients returns how many clients of other nodes have subscribed to a name.
@@ -234,7 +266,9 @@ func (x *Exchange) Clients(t Topic, name string) (n int) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	for _, l := range x.names[t][name] {
-		n += l.Clients
+		if l.reachable() {
+			n += l.Clients
+		}
 	}
 	return n
 }
@@ -243,8 +277,14 @@ func (x *Exchange) Clients(t Topic, name string) (n int) {
 func (x *Exchange) Each(t Topic, fn func(name string)) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	for name := range x.names[t] {
-		fn(name)
+	x.eachLocked(t, fn)
+}
+
+func (x *Exchange) eachLocked(t Topic, fn func(name string)) {
+	for name, ls := range x.names[t] {
+		if slices.ContainsFunc(ls, listener.reachable) {
+			fn(name)
+		}
 	}
 }
 
@@ -253,7 +293,7 @@ func (x *Exchange) InterestAt(node object.NodeID, t Topic, name string) Interest
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	for _, l := range x.names[t][name] {
-		if l.peer.id == node {
+		if l.peer.id == node && l.reachable() {
 			return l.Interest
 		}
 	}
@@ -264,115 +304,9 @@ func (x *Exchange) InterestAt(node object.NodeID, t Topic, name string) Interest
 func (x *Exchange) EachAt(node object.NodeID, t Topic, fn func(name string)) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	if p := x.peers[node]; p != nil {
+	if p := x.peers[node]; p != nil && p.route.open() {
 		for name := range p.names[t] {
 			fn(name)
-		}
-	}
-}
-
-// Tell tells the other nodes the new numbers of this node's subscribers. Calls must be in the order of the changes.
-func (x *Exchange) Tell(changes []Interest) *Told {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.changeLocked(changes)
-}
-
-// change is a change of this node's list.
-type change struct {
-	before, after Interest
-	slot          object.Slot
-}
-
-// visibleChanges returns the changes that a node with a scope is sent, and whether Told waits for that node.
-func visibleChanges(changes []change, s scope) (list []Interest, awaited bool) {
-	for _, c := range changes {
-		before, after := s.visible(c.before, c.slot), s.visible(c.after, c.slot)
-		if before.Clients != after.Clients || before.Whole != after.Whole {
-			list = append(list, after)
-			awaited = awaited || before.Clients == 0 || after.Topic == scopeBits
-		}
-	}
-	return list, awaited
-}
-
-func (x *Exchange) changeLocked(interests []Interest) *Told {
-	changes := make([]change, len(interests))
-	for n, i := range interests {
-		changes[n] = change{before: x.own[i.Topic][i.Name], after: i, slot: x.slotOf(i.Topic, []byte(i.Name))}
-		if i.Clients == 0 {
-			delete(x.own[i.Topic], i.Name)
-		} else {
-			x.own[i.Topic][i.Name] = i
-		}
-	}
-	t := &Told{x: x, left: make(map[*peer]uint64), done: make(chan struct{})}
-	for _, id := range x.o.Members() {
-		p := x.peerLocked(id)
-		list, awaited := visibleChanges(changes, p.scope)
-		sent := len(list) > 0 && x.tellLocked(p, list)
-		if sent && awaited {
-			t.left[p] = p.interest
-		}
-	}
-	if len(t.left) == 0 {
-		close(t.done)
-	} else {
-		x.waiters[t] = struct{}{}
-	}
-	return t
-}
-
-// Told is a change that was told to other nodes.
-type Told struct {
-	x    *Exchange
-	left map[*peer]uint64 // who has not confirmed yet, and the number of the notice; under the exchange's lock
-	done chan struct{}
-}
-
-// Pending reports whether Wait would block. t may be nil.
-func (t *Told) Pending() bool {
-	if t == nil {
-		return false
-	}
-	select {
-	case <-t.done:
-		return false
-	default:
-		return true
-	}
-}
-
-// Wait returns when all nodes that can be reached know of the names in the change that are new, or after a time. t may be nil.
-func (t *Told) Wait() {
-	if !t.Pending() {
-		return
-	}
-	timer := time.NewTimer(t.x.o.Wait)
-	defer timer.Stop()
-	select {
-	case <-t.done:
-	case <-timer.C:
-		t.x.mu.Lock()
-		defer t.x.mu.Unlock()
-		if _, waits := t.x.waiters[t]; waits { // later calls must not wait again
-			delete(t.x.waiters, t)
-			close(t.done)
-		}
-	}
-}
-
-// heardLocked ends the waiting for a peer: it has got all notices up to this number.
-func (x *Exchange) heardLocked(p *peer, number uint64) {
-	p.confirmations.end(number)
-	for t := range x.waiters {
-		if want, ok := t.left[p]; !ok || want > number {
-			continue
-		}
-		delete(t.left, p)
-		if len(t.left) == 0 {
-			delete(x.waiters, t)
-			close(t.done)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -16,7 +17,8 @@ import (
 type street struct {
 	mu      sync.Mutex
 	nodes   map[object.NodeID]*house
-	old     map[object.NodeID]bool // nodes that know no notices
+	cuts    map[[2]object.NodeID]bool // links that are down
+	silent  bool                      // these links have not broken
 	crowded map[object.NodeID]bool
 	lose    func(to object.NodeID, m *wire.Notice) bool
 }
@@ -31,6 +33,65 @@ type house struct {
 	got    []string
 }
 
+func pairOf(a, b object.NodeID) [2]object.NodeID { return [2]object.NodeID{min(a, b), max(a, b)} }
+
+func (h *house) Linked(to object.NodeID) bool {
+	h.street.mu.Lock()
+	defer h.street.mu.Unlock()
+	return h.street.nodes[to] != nil && !h.street.cuts[pairOf(h.id, to)]
+}
+
+func (h *house) silent(to object.NodeID) bool { return h.street.silent && !h.Linked(to) }
+
+// setLink cuts or repairs the link between two nodes, and notifies both.
+func (s *street) setLink(a, b *house, up bool) {
+	synctest.Wait()
+	s.mu.Lock()
+	s.cuts[pairOf(a.id, b.id)] = !up
+	s.mu.Unlock()
+	if up {
+		a.Up(b.id)
+		b.Up(a.id)
+	} else {
+		a.Down(b.id)
+		b.Down(a.id)
+	}
+	synctest.Wait()
+}
+
+// setLoss makes the street lose some notices on their way; nil: none.
+func (s *street) setLoss(lose func(to object.NodeID, m *wire.Notice) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lose = lose
+}
+
+// pass lets some seconds pass, in which the nodes tick.
+func pass(seconds int, houses ...*house) {
+	for range seconds {
+		time.Sleep(RepeatAfter)
+		for _, h := range houses {
+			h.Tick()
+			synctest.Wait()
+		}
+	}
+}
+
+func (h *house) subscribe(names ...string) {
+	for _, name := range names {
+		h.Tell([]Interest{{Topic: Channel, Name: name, Clients: 1}}).Wait()
+	}
+}
+
+// missed notes a loss among the messages, as "closed:" and the names.
+func (h *house) missed(names []Name) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, name := range names {
+		h.got = append(h.got, "closed:"+cmp.Or(name.Name, "all"))
+	}
+}
+
 func (h *house) Crowded(to object.NodeID) bool {
 	h.street.mu.Lock()
 	defer h.street.mu.Unlock()
@@ -41,7 +102,7 @@ func (h *house) Send(to object.NodeID, m wire.Message) bool {
 	h.street.mu.Lock()
 	defer h.street.mu.Unlock()
 	n := h.street.nodes[to]
-	if n == nil || h.street.old[to] {
+	if n == nil || h.street.cuts[pairOf(h.id, to)] {
 		return false
 	}
 	notice := m.(*wire.Notice)
@@ -79,7 +140,6 @@ func (h *house) messages() string {
 	return s
 }
 
-// open starts node id. A node of that id that runs already is replaced, as by a restart.
 // newTestExchange returns the Exchange of a node that is a replica of every slot, among near and prompt peers.
 func newTestExchange(o Options) *Exchange {
 	o.Holds = func(object.Slot) bool { return true }
@@ -90,13 +150,14 @@ func newTestExchange(o Options) *Exchange {
 	return New(o)
 }
 
+// open starts node id. A node of that id that runs already is replaced, as by a restart.
 func (s *street) open(t *testing.T, id object.NodeID, inc object.Incarnation, members ...object.NodeID) *house {
 	h := &house{street: s, id: id, inc: inc, in: make(chan func(), 10000)}
 	h.Exchange = newTestExchange(Options{
-		Links: h, Header: func() wire.Header { return wire.Header{Asker: h.inc} },
+		Links: h, Life: inc, Silent: h.silent, Header: func() wire.Header { return wire.Header{Asker: h.inc} },
 		Members: func() []object.NodeID { return members },
 	})
-	h.Attend(User{Match: func(p, n []byte) bool { return strings.HasPrefix(string(n), strings.TrimSuffix(string(p), "*")) }, Deliver: h.deliver})
+	h.Attend(User{Match: func(p, n []byte) bool { return strings.HasPrefix(string(n), strings.TrimSuffix(string(p), "*")) }, Deliver: h.deliver, Missed: h.missed})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -106,7 +167,8 @@ func (s *street) open(t *testing.T, id object.NodeID, inc object.Incarnation, me
 	}()
 	s.mu.Lock()
 	if s.nodes == nil {
-		s.nodes, s.old, s.crowded = make(map[object.NodeID]*house), make(map[object.NodeID]bool), make(map[object.NodeID]bool)
+		s.nodes, s.crowded = make(map[object.NodeID]*house), make(map[object.NodeID]bool)
+		s.cuts = make(map[[2]object.NodeID]bool)
 	}
 	s.nodes[id] = h
 	s.mu.Unlock()
@@ -137,7 +199,7 @@ func TestMessagesGoWhereSomebodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := new(street)
 		a, b, c := s.open(t, 1, 1, 2, 3), s.open(t, 2, 1, 1, 3), s.open(t, 3, 1, 1, 2)
-		for _, h := range []*house{a, b, c} { // until the nodes have exchanged their lists, each gets every message of a shard channel
+		for _, h := range []*house{a, b, c} { // until the nodes have exchanged their lists, each gets every message
 			h.Tick()
 		}
 		synctest.Wait()
@@ -167,8 +229,9 @@ func TestMessagesGoWhereSomebodyListens(t *testing.T) {
 			t.Errorf("%d clients after one has left, want 1", n)
 		}
 		expect(t, b, "")
-		a.Down(3)
-		if n := a.publish("x", "4"); n != 0 || a.Wanted() {
+		s.setLink(b, c, false)
+		s.setLink(a, c, false)
+		if n := a.publish("x", "4"); n != 0 || a.Clients(Pattern, "x*") != 0 {
 			t.Errorf("%d clients of a node that is down", n)
 		}
 	})
@@ -180,57 +243,10 @@ func TestLongMessages(t *testing.T) {
 		s := new(street)
 		a, b := s.open(t, 1, 1, 2), s.open(t, 2, 1, 1)
 		b.Tell([]Interest{{Topic: Channel, Name: "x", Clients: 1}}).Wait()
-		for _, n := range []int{1, pieceBytes, 3 * pieceBytes, wholeAbove, 1} {
+		for _, n := range []int{1, pieceBytes, 3 * pieceBytes, 2 * windowBytes, 1} {
 			a.publish("x", strings.Repeat("a", n))
 		}
-		expect(t, b, fmt.Sprintf("x=a x=%d bytes x=%d bytes x=%d bytes x=a", pieceBytes, 3*pieceBytes, wholeAbove))
-	})
-}
-
-func TestLostNotices(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := new(street)
-		a, b := s.open(t, 1, 1, 2), s.open(t, 2, 1, 1)
-		lose := func(what uint8) {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.lose = func(_ object.NodeID, m *wire.Notice) bool { return m.What == what }
-		}
-		lose(whatInterest)
-		start := time.Now()
-		b.Tell([]Interest{{Topic: Channel, Name: "x", Clients: 1}}).Wait()
-		if took := time.Since(start); took != 800*time.Millisecond {
-			t.Errorf("waited %s for a node that says nothing", took)
-		}
-		lose(0)
-		if n := a.publish("x", "1"); n != 0 {
-			t.Errorf("%d clients, want 0", n)
-		}
-		// The next notice shows the gap.
-		b.Tell([]Interest{{Topic: Channel, Name: "y", Clients: 1}}).Wait()
-		synctest.Wait()
-		if a.publish("x", "2") != 1 || a.publish("y", "3") != 1 {
-			t.Error("the list was not sent again after a gap")
-		}
-		// At the end there is no gap.
-		lose(whatInterest)
-		b.Tell([]Interest{{Topic: Channel, Name: "z", Clients: 1}}).Wait()
-		lose(0)
-		time.Sleep(RepeatAfter)
-		b.Tick()
-		synctest.Wait()
-		if a.publish("z", "4") != 1 {
-			t.Error("the list was not sent again by the clock")
-		}
-		expect(t, b, "x=2 y=3 z=4")
-		// The rest of a message whose beginning was lost is no message.
-		lose(whatPiece)
-		a.publish("x", strings.Repeat("a", 2*pieceBytes))
-		lose(0)
-		a.publish("x", "5")
-		if got := b.messages(); !strings.HasSuffix(got, "x=5") || strings.Contains(got, fmt.Sprint(2*pieceBytes)) {
-			t.Errorf("got %q", got)
-		}
+		expect(t, b, fmt.Sprintf("x=a x=%d bytes x=%d bytes x=%d bytes x=a", pieceBytes, 3*pieceBytes, 2*windowBytes))
 	})
 }
 
@@ -262,40 +278,21 @@ func TestRestart(t *testing.T) {
 	})
 }
 
-func TestNodesThatAreLeftOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := new(street)
-		a, b := s.open(t, 1, 1, 2, 3), s.open(t, 2, 1, 1, 3)
-		s.open(t, 3, 1, 1, 2)
-		s.mu.Lock()
-		s.old[3] = true
-		s.mu.Unlock()
-		start := time.Now()
-		b.Tell([]Interest{{Topic: Channel, Name: "x", Clients: 1}}).Wait()
-		if took := time.Since(start); took != 0 {
-			t.Errorf("waited %s for a node that knows no notices", took)
-		}
-		s.mu.Lock()
-		s.crowded[2] = true
-		s.mu.Unlock()
-		a.publish("x", "1")
-		if a.Lost() != 1 {
-			t.Errorf("%d messages lost, want 1", a.Lost())
-		}
-		expect(t, b, "")
-	})
-}
-
 func TestNonsenseIsRefused(t *testing.T) {
-	x := newTestExchange(Options{Header: func() wire.Header { return wire.Header{} }, Members: func() []object.NodeID { return nil }})
-	for what, bodies := range map[uint8][]string{
-		whatInterest: {"", "\x00\x01", "\x00\x06\x01\x01\x00", "\x00\x01\x01\x01\x05abc", "\x00\x00\x01\x01\x00"},
-		whatHeard:    {"", "1234567"}, whatMessage: {"", "\x00\x02\x00", "\x00\x01\x05abc", "\x00\x01\xff"}, 7: {"x"}, 0: {"x"},
-	} {
-		for _, body := range bodies {
-			if x.Receive(2, &wire.Notice{What: what, Body: []byte(body)}) {
-				t.Errorf("notice %d %q was taken", what, body)
+	synctest.Test(t, func(t *testing.T) {
+		x := new(street).open(t, 1, 1)
+		for what, bodies := range map[uint8][]string{
+			whatInterest: {"", "\x00\x01", "\x00\x06\x01\x01\x00", "\x00\x01\x01\x01\x05abc", "\x00\x00\x01\x01\x00"},
+			whatMessage:  {"", "\x00\x02\x00", "\x00\x01\x05abc", "\x00\x01\xff"},
+			whatStatus:   {"", "1234567"}, whatBegin: {"\x01", "\x04\x01\x00"}, whatPiece: {"", "\x02x"},
+			whatRelay: {"1234567"}, whatRelayed: {"12345678"}, whatAnswer: {"x"}, 0: {"x"},
+		} {
+			for _, body := range bodies {
+				number := x.peer(2).received + 1
+				if x.Receive(2, &wire.Notice{Header: wire.Header{ID: number, Asker: 1}, What: what, Body: []byte(body)}) {
+					t.Errorf("notice %d %q was taken", what, body)
+				}
 			}
 		}
-	}
+	})
 }

@@ -1,137 +1,123 @@
 package pubsub
 
 import (
-	"math"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 // peer is another node.
 type peer struct {
-	id object.NodeID
-
-	// What this node has sent. sending orders the numbers and the notices.
-	sending sync.Mutex
-	sent    uint64
-
+	id            object.NodeID
+	route         route
+	stream        stream
 	confirmations confirmations
 
 	// Guarded by the exchange's lock.
-	interest uint64 // the number of the latest notice of interest
-	heard    uint64 // the latest number that the peer has confirmed
-	scoped   uint64 // the peer uses this node's scope once it has confirmed this number
-	scope    scope  // the peer's
-	told     time.Time
-	knows    bool                        // the peer was sent this node's list
-	asks     bool                        // this node needs the peer's list
+	member   bool
+	lostAt   time.Time // when the route was last closed
+	doubted  bool      // see Exchange.doubtLocked
+	interest uint64    // the number of the latest notice of interest
+	heard    uint64    // the latest number that the peer has confirmed
+	scoped   uint64    // the peer uses this node's scope once it has confirmed this number
+	scope    scope     // the peer's
+	late     late
+	asks     bool                        // this node lacks the peer's list, so the peer gets every message
+	listedAt time.Time                   // when asks last became false
 	names    [topics]map[string]struct{} // to which clients of the peer have subscribed
 
-	// What the peer has sent. reading is taken before the exchange's lock.
-	reading sync.Mutex
-	inc     object.Incarnation
-	last    uint64 // the latest number
-	partial []byte // pieces of a long message; nil: there are none
+	// The peer's stream. reading is taken before the exchange's lock.
+	reading  sync.Mutex
+	life     object.Incarnation // 0: the peer has sent nothing yet
+	received uint64             // the latest number
+	gapAfter uint64             // received+1, when a gap was last reported
+	partial  []byte             // pieces of a long message; nil: there are none
 }
 
 const (
-	// RepeatAfter is how long a list may stay unconfirmed before it is sent again.
+	// RepeatAfter is how long a lost notice may stay unnoticed.
 	RepeatAfter = time.Second
 
 	whatInterest = 1
-	whatAgain    = 2
-	whatHeard    = 3
+	whatBegin    = 2
+	whatStatus   = 3
 	whatMessage  = 4
 	whatPiece    = 5
 	whatQuestion = 6
 	whatAnswer   = 7
+	whatRelay    = 8
+	whatRelayed  = 9
 
-	listBegins = 1
-	listEnds   = 2
-	listWaits  = 4
+	listEnds = 1
 
 	pieceBegins = 1
 	pieceEnds   = 2
 
-	listBytes  = 32 << 10  // of one notice of a list
-	pieceBytes = 128 << 10 // of one piece of a message
-	wholeAbove = 16 << 20  // messages above this are sent whole
+	listBytes = 32 << 10 // of one notice of a list
 )
 
-func (x *Exchange) peerLocked(id object.NodeID) *peer {
+// peer returns the state of a node, and creates it if necessary.
+func (x *Exchange) peer(id object.NodeID) *peer {
+	x.mu.RLock()
 	p := x.peers[id]
-	if p == nil {
-		p = &peer{id: id, knows: x.emptyLocked(), asks: true, scoped: 1}
-		for t := range p.names {
-			p.names[t] = make(map[string]struct{})
-		}
-		x.peers[id] = p
+	x.mu.RUnlock()
+	if p != nil {
+		return p
 	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.peerLocked(id)
+}
+
+func (x *Exchange) peerLocked(id object.NodeID) *peer {
+	if p := x.peers[id]; p != nil {
+		return p
+	}
+	p := &peer{id: id, route: route{o: &x.o, to: id}, lostAt: time.Now()}
+	p.stream = stream{route: &p.route, done: x.usedNumbers, sent: x.usedNumbers, last: x.usedNumbers}
+	for t := range p.names {
+		p.names[t] = make(map[string]struct{})
+	}
+	if x.o.Links.Linked(id) {
+		p.route.hop.Store(uint64(id))
+	}
+	x.peers[id] = p
+	x.forgetLocked(p)
+	x.beginLocked(p, true)
 	return p
 }
 
-// emptyLocked reports whether this node's list is empty.
-func (x *Exchange) emptyLocked() bool {
-	for t := range x.own {
-		if len(x.own[t]) > 0 {
-			return false
-		}
-	}
-	return true
+// unreachableFor reports whether the peer has had no route for some time. REQUIRES: the exchange's lock.
+func (p *peer) unreachableFor(d time.Duration) bool {
+	return !p.route.open() && time.Since(p.lostAt) >= d
 }
 
-// send sends a notice with the next number. The number is used even if the notice is lost, when must is set: the receiver then finds the gap.
-func (x *Exchange) send(p *peer, what uint8, body []byte, must bool) (number uint64, ok bool) {
-	m := &wire.Notice{Header: x.o.Header(), What: what, Body: body}
-	p.sending.Lock()
-	defer p.sending.Unlock()
-	m.ID = p.sent + 1
-	ok = x.o.Links.Send(p.id, m)
-	if ok || must {
-		p.sent++
+// meetMembers creates the peers of a new ring, so that no message leaves them out.
+func (x *Exchange) meetMembers() {
+	if x.epoch.Load() != x.o.Epoch() {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.meetMembersLocked()
 	}
-	return m.ID, ok
 }
 
-// sendBody sends a published message, in pieces if it is long.
-func (x *Exchange) sendBody(p *peer, body []byte) bool {
-	switch {
-	case len(body) <= pieceBytes:
-		_, ok := x.send(p, whatMessage, body, false)
-		return ok
-	case len(body) > wholeAbove:
-		return x.o.Links.Send(p.id, &wire.Notice{Header: x.o.Header(), What: whatMessage, Body: body})
+func (x *Exchange) meetMembersLocked() {
+	epoch := x.o.Epoch()
+	for _, p := range x.peers {
+		p.member = false
 	}
-	p.sending.Lock()
-	defer p.sending.Unlock()
-	for flags := byte(pieceBegins); len(body) > 0; flags = 0 {
-		part := body[:min(len(body), pieceBytes)]
-		if body = body[len(part):]; len(body) == 0 {
-			flags |= pieceEnds
-		}
-		m := &wire.Notice{Header: x.o.Header(), What: whatPiece, Body: append([]byte{flags}, part...)}
-		p.sent++
-		m.ID = p.sent
-		if !x.o.Links.Send(p.id, m) {
-			return false
-		}
+	for _, id := range x.o.Members() {
+		x.peerLocked(id).member = true
 	}
-	return true
+	x.epoch.Store(epoch)
 }
 
-// tellLocked tells a peer of changes, or the whole list if it does not have that yet.
-func (x *Exchange) tellLocked(p *peer, changes []Interest) bool {
-	if !p.knows {
-		return x.listLocked(p)
-	}
-	return x.interestLocked(p, 0, changes)
-}
-
-// listLocked sends a peer the whole list.
-func (x *Exchange) listLocked(p *peer) bool {
+// beginLocked begins the stream to a peer anew, with this node's whole list.
+func (x *Exchange) beginLocked(p *peer, restarted bool) {
+	x.lost.Add(p.stream.begin(restarted))
 	var all []Interest
 	for t := range x.own {
 		for _, i := range x.own[t] {
@@ -140,85 +126,125 @@ func (x *Exchange) listLocked(p *peer) bool {
 			}
 		}
 	}
-	p.knows = x.interestLocked(p, listBegins, all)
-	return p.knows
+	x.tellLocked(p, all)
+	p.scoped = p.interest
 }
 
-func (x *Exchange) interestLocked(p *peer, flags byte, list []Interest) bool {
-	for {
-		body := []byte{flags}
+// tellLocked sends a peer changes of this node's list.
+func (x *Exchange) tellLocked(p *peer, list []Interest) {
+	for more := true; more; {
+		body := []byte{0}
 		for len(list) > 0 && (len(body) == 1 || len(body)+len(list[0].Name) < listBytes) {
 			body = appendInterest(body, &list[0])
 			list = list[1:]
 		}
-		if len(list) == 0 {
-			body[0] |= listEnds | listWaits
+		if more = len(list) > 0; !more {
+			body[0] = listEnds
 		}
-		number, ok := x.send(p, whatInterest, body, true)
-		p.interest, p.told = number, time.Now()
-		if !ok {
-			p.knows = false
-			return false
-		}
-		if len(list) == 0 {
-			return true
-		}
-		flags = 0
+		p.interest = p.stream.add(whatInterest, body)
 	}
 }
 
-// Tick sends the list again to the nodes that have not confirmed it, and asks for lists that have not come. It should be called about once in RepeatAfter.
-func (x *Exchange) Tick() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.announceScopeLocked()
-	members := x.o.Members()
-	for id, p := range x.peers {
-		if !slices.Contains(members, id) {
-			x.forgetLocked(p)
-			x.heardLocked(p, math.MaxUint64)
-			delete(x.peers, id)
-			x.showEventsLocked()
-		}
-	}
-	for _, id := range members {
-		p := x.peerLocked(id)
-		if !p.knows || p.heard < p.interest && time.Since(p.told) >= RepeatAfter {
-			x.listLocked(p)
-		}
-		if p.asks {
-			x.send(p, whatAgain, nil, true)
-		}
-	}
-}
-
-// Up reports that a node can be reached again. The two then tell each other their lists.
-func (x *Exchange) Up(id object.NodeID) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if !slices.Contains(x.o.Members(), id) {
+// restart forgets a peer's earlier process. REQUIRES: p.reading.
+func (x *Exchange) restart(p *peer, life object.Incarnation) {
+	first := p.life == 0
+	p.life = life
+	p.received, p.gapAfter = 0, 0
+	p.partial = nil
+	p.stream.change(func(r *report) { *r = report{life: life} })
+	if first {
 		return
 	}
-	p := x.peerLocked(id)
-	if p.sent > 0 || !x.emptyLocked() {
-		x.listLocked(p)
+	x.mu.Lock()
+	x.notePauseLocked()
+	doubted := p.doubted
+	p.doubted = false
+	x.outdateListLocked(p)
+	x.forgetLocked(p)
+	x.heardLocked(p, everything)
+	p.scope, p.late = allSlots, late{}
+	x.beginLocked(p, true)
+	x.showEventsLocked()
+	x.mu.Unlock()
+	if doubted {
+		x.reportLoss([]Name{{}})
 	}
-	p.asks = true
-	x.send(p, whatAgain, nil, true)
 }
 
-// Down reports that a node cannot be reached. Its clients count no longer, until it answers a Tick. The report may be late or
-// wrong, and Up need not follow while the node serves subscribers.
-func (x *Exchange) Down(id object.NodeID) {
+// Tick finds lost notices and new routes, and gives up unreachable nodes. It must be called once in RepeatAfter.
+func (x *Exchange) Tick() {
 	x.mu.Lock()
-	if p := x.peers[id]; p != nil {
+	x.notePauseLocked()
+	x.tickedAt = time.Now()
+	x.meetMembersLocked()
+	x.announceScopeLocked()
+	loss := x.expireLocked()
+	peers := slices.Collect(maps.Values(x.peers))
+	x.mu.Unlock()
+	if loss {
+		x.reportLoss([]Name{{}})
+	}
+	for _, p := range peers {
+		unconfirmed := p.stream.tick()
+		relayed := x.checkRoute(p)
+		x.mu.RLock()
+		waits := p.asks || p.doubted || p.heard < p.interest
+		x.mu.RUnlock()
+		if unconfirmed || relayed || waits {
+			p.stream.probe()
+		}
+	}
+}
+
+// expireLocked drops the messages for unreachable nodes, and deletes former members. It reports whether any subscriber may have missed messages.
+func (x *Exchange) expireLocked() (loss bool) {
+	isolated := x.isolatedLocked()
+	loss = isolated && !x.isolated
+	x.isolated = isolated
+	for id, p := range x.peers {
+		if !p.unreachableFor(keepFor) {
+			continue
+		}
+		p.stream.abandon()
+		if p.member {
+			continue
+		}
+		loss = loss || p.doubted
+		last, _ := p.stream.probe()
+		x.usedNumbers = max(x.usedNumbers, last)
 		x.forgetLocked(p)
-		p.asks = true
-		x.showEventsLocked()
-		x.heardLocked(p, math.MaxUint64)
+		x.unlisted = slices.DeleteFunc(x.unlisted, func(q *peer) bool { return q == p })
+		delete(x.peers, id)
+	}
+	return loss
+}
+
+// Up reports that the link to a node works.
+func (x *Exchange) Up(id object.NodeID) {
+	if slices.Contains(x.o.Members(), id) {
+		p := x.peer(id)
+		x.openRoute(p, id)
+		p.stream.probe()
+	}
+}
+
+// Down reports that the link to a node has failed. The report may be late or wrong, and Up need not follow while the node serves subscribers.
+func (x *Exchange) Down(id object.NodeID) {
+	silent := x.o.Silent(id)
+	var cut []*peer
+	x.mu.Lock()
+	for _, p := range x.peers {
+		if p.id == id && silent {
+			x.doubtLocked(p)
+		}
+		if p.route.next() == id {
+			cut = append(cut, p)
+		}
 	}
 	x.mu.Unlock()
-	x.round.strike(func(p *peer) bool { return p != nil && p.id == id })
+	for _, p := range cut {
+		x.closeRoute(p)
+	}
 	if u := x.user.Load(); u != nil && u.Down != nil {
 		u.Down()
 	}

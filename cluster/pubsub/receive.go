@@ -4,107 +4,122 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/internal/codec"
 )
 
+// maxMessageBytes is above the length of any channel and payload together.
+const maxMessageBytes = 4 << 30
+
 // Receive handles a notice of another node. It reports whether the notice was one of this package and made sense.
 func (x *Exchange) Receive(from object.NodeID, m *wire.Notice) bool {
-	x.mu.Lock()
-	p := x.peerLocked(from)
-	x.mu.Unlock()
+	hop := from
+	switch m.What {
+	case whatRelay:
+		return x.relay(from, m.Body)
+	case whatRelayed:
+		var ok bool
+		if from, m, ok = parseRelayed(m.Body); !ok {
+			return false
+		}
+	}
+	p := x.peer(from)
 	p.reading.Lock()
 	defer p.reading.Unlock()
-	if m.ID != 0 { // else a message too long to keep its place
-		if !p.follows(m) {
-			return true
-		}
-		if m.ID != p.last+1 && !(m.What == whatInterest && len(m.Body) > 0 && m.Body[0]&listBegins != 0) {
-			p.partial = nil
-			x.again(p)
-		}
-		p.last = m.ID
-	}
-	switch m.What {
-	case whatInterest:
-		return x.learn(p, m)
-	case whatAgain:
-		x.mu.Lock()
-		x.listLocked(p)
-		x.mu.Unlock()
+	if m.Asker < p.life {
 		return true
-	case whatHeard, whatQuestion, whatAnswer:
-		return x.takeNumber(p, m)
-	case whatMessage:
-		return x.deliver(p, m.Body)
-	case whatPiece:
-		return x.piece(p, m.Body)
 	}
-	return false
+	if m.Asker > p.life {
+		x.restart(p, m.Asker)
+	}
+	x.arrived(p, hop, m)
+	switch {
+	case m.What == whatStatus:
+		return x.takeStatus(p, m.Body)
+	case m.ID <= p.received:
+	case m.ID == p.received+1 || m.What == whatBegin:
+		return x.takeNext(p, m)
+	case p.gapAfter != p.received+1:
+		p.gapAfter = p.received + 1
+		p.stream.sendStatus(p.route.next(), statusGap)
+	}
+	return true
 }
 
-// takeNumber handles a notice whose body is one number.
-func (x *Exchange) takeNumber(p *peer, m *wire.Notice) bool {
+// takeNext handles the next notice of a peer's stream. REQUIRES: p.reading.
+func (x *Exchange) takeNext(p *peer, m *wire.Notice) (ok bool) {
+	switch m.What {
+	case whatBegin:
+		ok = x.takeBegin(p, m.Body)
+	case whatInterest:
+		ok = x.learn(p, m.Body)
+	case whatQuestion, whatAnswer:
+		ok = x.takeRound(p, m)
+	case whatMessage:
+		ok = x.deliver(p, m.Body)
+	case whatPiece:
+		ok = x.piece(p, m.Body)
+	}
+	p.received = m.ID
+	p.stream.change(func(r *report) { r.received = m.ID })
+	if ok && m.What == whatInterest && m.Body[0]&listEnds != 0 {
+		p.stream.sendStatus(p.route.next(), 0)
+	}
+	return ok
+}
+
+// takeBegin handles the beginning of a peer's stream. The peer's list follows.
+func (x *Exchange) takeBegin(p *peer, body []byte) bool {
+	names, ok := parseMissed(body, p.received)
+	if !ok {
+		return false
+	}
+	p.partial = nil
+	x.mu.Lock()
+	x.outdateListLocked(p)
+	x.forgetLocked(p)
+	x.mu.Unlock()
+	x.reportLoss(names)
+	return true
+}
+
+// takeRound handles a question or an answer.
+func (x *Exchange) takeRound(p *peer, m *wire.Notice) bool {
 	if len(m.Body) != 8 {
 		return false
 	}
-	switch number := binary.BigEndian.Uint64(m.Body); m.What {
-	case whatQuestion:
-		x.answerAfterWrites(question{p, number})
-	case whatAnswer:
-		x.round.answered(p, number)
-	default:
-		x.mu.Lock()
-		p.heard = max(p.heard, number)
-		x.heardLocked(p, number)
-		x.mu.Unlock()
+	if id := binary.BigEndian.Uint64(m.Body); m.What == whatQuestion {
+		x.answerAfterWrites(question{p, id})
+	} else {
+		x.round.answered(p, id)
 	}
 	return true
-}
-
-// follows reports whether a notice is later than all earlier ones of its sender.
-func (p *peer) follows(m *wire.Notice) bool {
-	if m.Asker < p.inc || m.Asker == p.inc && m.ID <= p.last {
-		return false
-	}
-	if m.Asker > p.inc {
-		p.inc, p.last, p.partial = m.Asker, 0, nil
-	}
-	return true
-}
-
-// again asks a peer for its whole list.
-func (x *Exchange) again(p *peer) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	p.asks = true
-	x.send(p, whatAgain, nil, true)
 }
 
 // learn takes a list of names to which clients of the peer have subscribed, or changes of it.
-func (x *Exchange) learn(p *peer, m *wire.Notice) bool {
-	flags, list, ok := parseInterests(m.Body)
+func (x *Exchange) learn(p *peer, body []byte) bool {
+	flags, list, ok := parseInterests(body)
 	if !ok {
 		return false
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if flags&listBegins != 0 {
-		x.forgetLocked(p)
-		p.asks = false
-	}
+	x.outdateListLocked(p)
 	for i := range list {
 		x.putLocked(p, &list[i])
 	}
-	if flags&listEnds != 0 {
-		x.showEventsLocked()
+	if flags&listEnds == 0 {
+		return true
 	}
-	if flags&listWaits != 0 && !p.asks {
-		x.adoptScopeLocked(p) // before the confirmation, after which the peer relies on its scope
-		x.send(p, whatHeard, binary.BigEndian.AppendUint64(nil, m.ID), true)
+	if p.asks {
+		p.asks, p.listedAt = false, time.Now()
+		x.unlisted = slices.DeleteFunc(x.unlisted, func(q *peer) bool { return q == p })
 	}
+	x.showEventsLocked()
+	x.adoptScopeLocked(p) // before the confirmation, after which the peer relies on its scope
 	return true
 }
 
@@ -113,7 +128,7 @@ func (x *Exchange) putLocked(p *peer, i *Interest) {
 	names := x.names[i.Topic]
 	list := slices.DeleteFunc(names[i.Name], func(l listener) bool { return l.peer == p })
 	if i.Clients > 0 {
-		list = append(list, listener{p, *i})
+		list = append(list, listener{p, *i, []Name{{i.Topic, i.Name}}})
 		p.names[i.Topic][i.Name] = struct{}{}
 	} else {
 		delete(p.names[i.Topic], i.Name)
@@ -125,8 +140,12 @@ func (x *Exchange) putLocked(p *peer, i *Interest) {
 	}
 }
 
-// forgetLocked removes all that is known of a peer's clients.
+// forgetLocked removes all that is known of a peer's clients. The peer gets every message until its list has arrived.
 func (x *Exchange) forgetLocked(p *peer) {
+	if !p.asks {
+		x.unlisted = append(x.unlisted, p)
+	}
+	p.asks = true
 	for t := range p.names {
 		for name := range p.names[t] {
 			x.putLocked(p, &Interest{Topic: Topic(t), Name: name})
@@ -134,9 +153,9 @@ func (x *Exchange) forgetLocked(p *peer) {
 	}
 }
 
-// piece puts a long message together. Pieces whose beginning was lost are dropped.
+// piece puts a long message together.
 func (x *Exchange) piece(p *peer, body []byte) bool {
-	if len(body) < 2 || len(p.partial)+len(body)-1 > wholeAbove {
+	if len(body) < 2 || len(p.partial)+len(body) > maxMessageBytes {
 		p.partial = nil
 		return false
 	}
@@ -144,7 +163,7 @@ func (x *Exchange) piece(p *peer, body []byte) bool {
 	if flags&pieceBegins != 0 {
 		p.partial = nil
 	} else if p.partial == nil {
-		return true
+		return false
 	}
 	p.partial = append(p.partial, part...)
 	if flags&pieceEnds == 0 {

@@ -90,7 +90,7 @@ func (x *Exchange) answer(due []question) {
 		if q.from == nil {
 			x.round.answered(nil, q.round)
 		} else {
-			x.send(q.from, whatAnswer, binary.BigEndian.AppendUint64(nil, q.round), false)
+			q.from.stream.add(whatAnswer, binary.BigEndian.AppendUint64(nil, q.round))
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (x *Exchange) BeginRound(done func()) {
 	var asked []*peer
 	x.mu.RLock()
 	for _, p := range x.peers {
-		if !p.asks {
+		if p.route.works() {
 			asked = append(asked, p)
 		}
 	}
@@ -125,7 +125,8 @@ func (x *Exchange) BeginRound(done func()) {
 	r.timer = time.AfterFunc(roundWait, func() { r.strike(func(*peer) bool { return r.id == id }) })
 	r.mu.Unlock()
 	for _, p := range asked {
-		if _, sent := x.send(p, whatQuestion, binary.BigEndian.AppendUint64(nil, id), false); !sent {
+		p.stream.add(whatQuestion, binary.BigEndian.AppendUint64(nil, id))
+		if !p.route.works() { // it has failed meanwhile
 			r.answered(p, id)
 		}
 	}

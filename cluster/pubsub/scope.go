@@ -153,7 +153,7 @@ func (x *Exchange) adoptScopeLocked(p *peer) {
 // unsureLocked returns the nodes that may have unreported subscribers for a message.
 func (x *Exchange) unsureLocked(m *Message) (peers []*peer) {
 	if m.Topic != Shard {
-		return nil
+		return x.unlisted
 	}
 	followed := x.following.announced.has(x.slotOf(Shard, m.Name))
 	for _, p := range x.peers {
@@ -166,6 +166,7 @@ func (x *Exchange) unsureLocked(m *Message) (peers []*peer) {
 
 // ShardWanted reports whether another node may have subscribers of a shard channel.
 func (x *Exchange) ShardWanted(channel []byte) bool {
+	x.meetMembers()
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	return len(x.names[Shard][string(channel)]) > 0 || len(x.unsureLocked(&Message{Topic: Shard, Name: channel})) > 0

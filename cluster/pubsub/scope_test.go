@@ -29,7 +29,7 @@ func newShardedStreet(t *testing.T, size int) *shardedStreet {
 		h := s.open(t, id, 1, slices.Concat(ids[:i], ids[i+1:])...)
 		h.o.Epoch = func() uint64 { return uint64(1 + s.moves) }
 		h.o.Holds = func(slot object.Slot) bool { return (i+size-(int(slot)+s.moves)%size)%size < 3 }
-		h.Attend(User{Deliver: h.deliver, Slot: func(name []byte) object.Slot { return object.Slot(name[0] - 'a') }})
+		h.Attend(User{Deliver: h.deliver, Missed: h.missed, Slot: func(name []byte) object.Slot { return object.Slot(name[0] - 'a') }})
 		s.houses = append(s.houses, h)
 	}
 	s.tick()
@@ -68,6 +68,7 @@ func TestShardChannelsCostTheSameInAnyCluster(t *testing.T) {
 			s := newShardedStreet(t, size)
 			s.wantCost(t, "SSUBSCRIBE", 4, func() { s.houses[0].ssubscribe("a", 1, 0) })
 			s.wantCost(t, "SPUBLISH", 1, func() { s.houses[1].spublish("a") })
+			s.wantCost(t, "its confirmation", 2, s.tick)
 			s.wantCost(t, "an idle second", 0, s.tick)
 
 			last := s.houses[size-1]
@@ -110,7 +111,7 @@ func TestScopesLoseNoMessage(t *testing.T) {
 			to.ssubscribe(name, 1, 0)
 			if r.IntN(3) == 0 {
 				synctest.Wait()
-				s.lose = func(_ object.NodeID, m *wire.Notice) bool { return m.What != whatMessage && r.IntN(2) == 0 }
+				s.lose = func(_ object.NodeID, m *wire.Notice) bool { return m.What == whatStatus && r.IntN(2) == 0 }
 			}
 			for range 2 {
 				if !from.ShardWanted([]byte(name)) {

@@ -93,7 +93,7 @@ var inCluster = []difference{
 	{subject: "Commands on all keys", commands: "keys dbsize randomkey", page: "docs/commands.md#keys-in-several-slots",
 		text: "On the cluster port, SCAN, KEYS, DBSIZE and RANDOMKEY cover only one node's slots. Use the forwarding port."},
 	{subject: "Pub/sub", commands: "publish pubsub", page: "docs/pubsub.md",
-		text: "On the cluster port, the replies count only the subscribers of one node. Messages reach all nodes that are up."},
+		text: "On the cluster port, the replies count only the subscribers of one node. Messages reach all nodes."},
 }
 
 func evicts(m *master) bool {

@@ -57,9 +57,10 @@ const (
 	QueryLimit          // an unfinished command or a transaction was too long
 	SlowCommand         // an unfinished command arrived too slowly
 	OutputLimit         // a reply, or the messages that wait, were too long
-	Unread              // the client did not read its replies
+	Unread              // the client went on sending to a connection that ends, and did not read its last replies
 	Idle
-	BrokenReply // the rest of a reply could not be read from the store
+	BrokenReply   // the rest of a reply could not be read from the store
+	MissedMessage // a subscriber may have missed a message of another node
 	causes
 )
 

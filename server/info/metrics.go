@@ -78,6 +78,7 @@ func (r *Reporter) collectTotals(w metricWriter) {
 	for limit, cause := range map[string]conn.Cause{
 		"protocol": conn.ProtocolError, "query-buffer": conn.QueryLimit, "slow-command": conn.SlowCommand,
 		"output-buffer": conn.OutputLimit, "unread": conn.Unread, "idle": conn.Idle, "maxmemory-clients": conn.Evicted,
+		"missed-message": conn.MissedMessage,
 	} {
 		w.labels = prometheus.Labels{"limit": limit}
 		w.counter("connections_cut_total", "Client connections closed at a limit, by which.", conns.ClosedBy(cause).Load())

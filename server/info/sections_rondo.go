@@ -38,6 +38,7 @@ func (r *reply) rondo() {
 	r.Int("closed_slow_request", r.src.Conns.Counters.Closed[conn.SlowCommand].Load())
 	r.Int("closed_output_buffer_limit", r.src.Conns.Counters.Closed[conn.OutputLimit].Load())
 	r.Int("closed_unread_reply", r.src.Conns.Counters.Closed[conn.Unread].Load())
+	r.Int("closed_missed_message", r.src.Conns.Counters.Closed[conn.MissedMessage].Load())
 	r.Int("closed_idle", r.src.Conns.Counters.Closed[conn.Idle].Load())
 	for _, f := range r.src.Store.Figures.all() {
 		r.Text(f.Name, f.Value)

@@ -9,6 +9,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
+	"github.com/rondokv/rondo/server/conn"
 	"github.com/rondokv/rondo/server/routing/topology"
 )
 
@@ -35,10 +36,12 @@ type audience struct {
 	name        string
 	clients     map[*Outbox]bool // true if the subscription is cluster-wide
 	clusterWide int              // the number of cluster-wide subscriptions
+	// The subscriptions that still get messages, although the other nodes are told that they have ended:
+	leaving, leavingWide int
 }
 
 func (a *audience) interest() pubsub.Interest {
-	return pubsub.Interest{Topic: a.topic, Name: a.name, Clients: len(a.clients), Whole: a.clusterWide}
+	return pubsub.Interest{Topic: a.topic, Name: a.name, Clients: len(a.clients) - a.leaving, Whole: a.clusterWide - a.leavingWide}
 }
 
 // NewHub returns a hub that reaches the other nodes through exchange, and receives their messages.
@@ -54,6 +57,7 @@ func NewHub(exchange *pubsub.Exchange) *Hub {
 		Match:   func(pattern, name []byte) bool { return resp.Match(pattern, name, false) },
 		Deliver: func(m *pubsub.Message) { h.receive(m, false) },
 		Slot:    command.Slot,
+		Missed:  h.closeSubscribers,
 		Down:    h.pairs.flush,
 	})
 	return h
@@ -165,8 +169,34 @@ func (h *Hub) deliver(m *pubsub.Message, local bool) (clients int) {
 	return clients
 }
 
+// closeSubscribers disconnects the clients that have subscribed to any of some names, because they may have missed a message.
+func (h *Hub) closeSubscribers(names []pubsub.Name) {
+	clients := make(map[*Outbox]bool)
+	h.mu.RLock()
+	for _, n := range names {
+		if a := h.names[n.Topic][n.Name]; a != nil {
+			maps.Copy(clients, a.clients)
+		}
+	}
+	if slices.Contains(names, pubsub.Name{}) {
+		for _, audiences := range h.names {
+			for _, a := range audiences {
+				maps.Copy(clients, a.clients)
+			}
+		}
+	}
+	h.mu.RUnlock()
+	for o := range clients {
+		if !o.Ended() {
+			o.conn.RecordClose(conn.MissedMessage, "may have missed a message of another node")
+			o.Disconnect()
+		}
+	}
+}
+
 // Subscribe adds subscriptions. The client must get the reply only when the other nodes know of them, so that it receives every message
-// that is published after the reply. The announcement may be nil. REQUIRES: o.Held, which keeps the messages behind the reply.
+// that is published after the reply. The announcement may be nil. REQUIRES: o.Held, which keeps the messages behind the reply,
+// and no departures.
 func (h *Hub) Subscribe(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide bool) (_ resp.Value, announcement *pubsub.Told) {
 	var reply []byte
 	h.mu.Lock()
@@ -194,43 +224,93 @@ func (h *Hub) Subscribe(o *Outbox, t pubsub.Topic, names [][]byte, clusterWide b
 	return resp.Encoded(reply), h.announceLocked(changes)
 }
 
-// Unsubscribe removes subscriptions, or all of a kind if names is empty, and returns the reply.
-func (h *Hub) Unsubscribe(o *Outbox, t pubsub.Topic, names [][]byte) resp.Value {
+// Unsubscribe begins the departure from some subscriptions, or from all of a kind if names is empty. The client gets their messages until
+// EndDepartures, because other nodes count it until they have confirmed the announcement. The reply must follow these messages.
+func (h *Hub) Unsubscribe(o *Outbox, t pubsub.Topic, names [][]byte) (_ resp.Value, announcement *pubsub.Told) {
 	if len(names) == 0 {
 		names = h.namesOf(o, t)
 	}
 	if len(names) == 0 {
-		return resp.Encoded(appendConfirmation(nil, o, t, "unsubscribe", nil))
+		return resp.Encoded(appendConfirmation(nil, o, t, "unsubscribe", nil)), nil
 	}
 	var reply []byte
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var changes []pubsub.Interest
 	for _, n := range names {
-		changes = h.removeLocked(changes, o, t, string(n))
+		if a := h.leaveLocked(o, t, string(n)); a != nil {
+			o.departures = append(o.departures, a)
+			changes = append(changes, a.interest())
+		}
 		reply = appendConfirmation(reply, o, t, "unsubscribe", n)
 	}
-	h.announceLocked(changes)
-	return resp.Encoded(reply)
+	return resp.Encoded(reply), h.announceLocked(changes)
 }
 
-// removeLocked removes one subscription, if the client has it, and appends the change for the other nodes.
-func (h *Hub) removeLocked(changes []pubsub.Interest, o *Outbox, t pubsub.Topic, name string) []pubsub.Interest {
+// LeaveAll is Unsubscribe for all subscriptions of a client, without a reply.
+func (h *Hub) LeaveAll(o *Outbox) (announcement *pubsub.Told) {
+	if !o.Subscribed() {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var changes []pubsub.Interest
+	for t := range o.names {
+		for name := range o.names[t] {
+			a := h.leaveLocked(o, pubsub.Topic(t), name)
+			o.departures = append(o.departures, a)
+			changes = append(changes, a.interest())
+		}
+	}
+	return h.announceLocked(changes)
+}
+
+// EndDepartures stops the messages of the subscriptions that a client has left.
+func (h *Hub) EndDepartures(o *Outbox) {
+	if len(o.departures) == 0 {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, a := range o.departures {
+		h.removeLocked(o, a)
+	}
+	o.departures = nil
+}
+
+// UnsubscribeAll removes all subscriptions of a client at once.
+func (h *Hub) UnsubscribeAll(o *Outbox) {
+	h.LeaveAll(o)
+	h.EndDepartures(o)
+}
+
+// leaveLocked takes a subscription out of the counts of its client and of the other nodes. It returns nil if the client does not have it.
+func (h *Hub) leaveLocked(o *Outbox, t pubsub.Topic, name string) *audience {
 	if _, has := o.names[t][name]; !has {
-		return changes
+		return nil
 	}
 	delete(o.names[t], name)
 	o.count[t].Add(-1)
 	o.nameBytes.Add(-int64(len(name)))
 	a := h.names[t][name]
+	a.leaving++
+	if a.clients[o] {
+		a.leavingWide++
+	}
+	return a
+}
+
+// removeLocked removes a client from an audience that it has left.
+func (h *Hub) removeLocked(o *Outbox, a *audience) {
+	a.leaving--
 	if a.clients[o] {
 		a.clusterWide--
+		a.leavingWide--
 	}
 	delete(a.clients, o)
 	if len(a.clients) == 0 {
-		delete(h.names[t], name)
+		delete(h.names[a.topic], a.name)
 	}
-	return append(changes, a.interest())
 }
 
 func (h *Hub) announceLocked(changes []pubsub.Interest) *pubsub.Told {
@@ -264,22 +344,6 @@ func (h *Hub) AllAllowed(o *Outbox, allowed func(name []byte, pattern bool) bool
 		}
 	}
 	return true
-}
-
-// UnsubscribeAll removes all subscriptions of a client.
-func (h *Hub) UnsubscribeAll(o *Outbox) {
-	if !o.Subscribed() {
-		return
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	var changes []pubsub.Interest
-	for t := range o.names {
-		for name := range o.names[t] {
-			changes = h.removeLocked(changes, o, pubsub.Topic(t), name)
-		}
-	}
-	h.announceLocked(changes)
 }
 
 // Subscribers returns how many clients of this node have subscribed to a channel or pattern.
@@ -330,15 +394,16 @@ func (h *Hub) DropMoved(t *topology.Topology) {
 			continue
 		}
 		for o, clusterWide := range a.clients {
-			if clusterWide {
+			if clusterWide || h.leaveLocked(o, pubsub.Shard, name) == nil {
 				continue
 			}
-			changes = h.removeLocked(changes, o, pubsub.Shard, name)
+			h.removeLocked(o, a)
+			changes = append(changes, a.interest())
 			o.Put(appendConfirmation(nil, o, pubsub.Shard, "unsubscribe", []byte(name)))
 		}
 	}
 	h.announceLocked(changes)
 }
 
-// Lost returns the number of messages that were lost between nodes.
+// Lost returns the number of messages that this node has dropped for other nodes.
 func (h *Hub) Lost() int64 { return h.exchange.Lost() }

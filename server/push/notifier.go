@@ -211,7 +211,11 @@ func (n *Notifier) Publish(events []command.Event, messages []command.Message, t
 // notify publishes an event in its two channels, which take two IDs.
 func (n *Notifier) notify(name string, key object.KeyRef, tag Tag) {
 	h := n.hub.Load()
-	if h == nil || !h.anySubscribers() {
+	if h == nil {
+		return
+	}
+	if !h.anySubscribers() {
+		h.exchange.Skip()
 		return
 	}
 	db := strconv.Itoa(int(key.DB))

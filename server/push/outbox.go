@@ -45,6 +45,8 @@ type Outbox struct {
 	names     [topics]map[string]struct{} // the client's subscriptions; guarded by Hub.mu
 	count     [topics]atomic.Int32        // the sizes of names, for readers without that lock
 	nameBytes atomic.Int64                // the length of all names
+	// departures are the audiences that the client has left, and whose messages it still gets. Only the owner uses this field.
+	departures []*audience
 
 	mu            sync.Mutex
 	queue         [][]byte // the bytes are shared with other outboxes

@@ -16,6 +16,9 @@ type Peers func(object.NodeID) local.Peer
 // Peer calls the function.
 func (p Peers) Peer(id object.NodeID) local.Peer { return p(id) }
 
+// Silent returns false.
+func (Peers) Silent(object.NodeID) bool { return false }
+
 // Distance returns 0.
 func (Peers) Distance(object.NodeID) time.Duration { return 0 }
 

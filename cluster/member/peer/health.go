@@ -53,7 +53,7 @@ func (k *link) check(now, late, lag time.Duration) (report func()) {
 	case k.ping.open && k.in != nil:
 		if !behind && k.silentLocked(now, late) && !sys.HasUnread(k.out.raw) {
 			k.counts.silences++
-			k.fallLocked("no answer to a ping")
+			k.fallLocked(whySilent)
 			out = k.out
 		}
 	case since >= limits.IdlePing, k.traffic && since >= limits.busyPing():
@@ -133,6 +133,20 @@ func (l *Links) Distance(id object.NodeID) time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.leastLatency
+}
+
+// whySilent is why a link goes down whose connections have not broken.
+const whySilent = "no answer to a ping"
+
+// Silent reports whether the link to a peer is down because a ping went unanswered.
+func (l *Links) Silent(id object.NodeID) bool {
+	k := (*l.links.Load())[id]
+	if k == nil {
+		return false
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return !k.up && k.why == whySilent
 }
 
 // pingLocked sends a ping, and stops waiting for the answer to the previous one.

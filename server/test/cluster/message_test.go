@@ -291,3 +291,46 @@ func TestPlainWritePublishesAfterItsLevel(t *testing.T) {
 		}
 	})
 }
+
+// Each way of leaving is confirmed behind the messages that have counted the client, and no later command counts it.
+func TestDepartedSubscriberIsNotCounted(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ subscribe, leave, publish, count, none string }{
+		{"SUBSCRIBE c", "UNSUBSCRIBE c", "PUBLISH", "NUMSUB c", `["c" :0]`},
+		{"PSUBSCRIBE c*", "PUNSUBSCRIBE", "PUBLISH", "NUMPAT", ":0"},
+		{"SSUBSCRIBE c", "SUNSUBSCRIBE c", "SPUBLISH", "SHARDNUMSUB c", `["c" :0]`},
+		{"SUBSCRIBE c", "UNSUBSCRIBE d; UNSUBSCRIBE c; SUBSCRIBE d; PING", "PUBLISH", "CHANNELS c", "[]"},
+		{"SUBSCRIBE c", "RESET", "PUBLISH", "NUMSUB c", `["c" :0]`},
+		{"SUBSCRIBE c", "QUIT", "PUBLISH", "NUMSUB c", `["c" :0]`},
+	} {
+		servertest.RunVirtual(t, c.leave, func(t *testing.T) {
+			w := servertest.NewSettledCluster(t, 3, 3)
+			publisher, subscriber := w.Dial(0), w.Dial(2)
+			subscriber.Pipelined(c.subscribe)
+			delayNotices(w, 2, 0, 50*time.Millisecond)
+			replies := subscriber.SendAll(c.leave)
+			synctest.Wait()
+			publisher.Want(":1", c.publish, "c", "last")
+			got := subscriber.NextReplies(replies + 1)
+			if at := strings.Index(got, `"last"`); at < 0 || strings.Contains(got[:at], `unsubscribe" "c`) {
+				t.Errorf("the subscriber got %s", got)
+			}
+			publisher.WantPipelined(":0; "+c.none, c.publish+" c late; PUBSUB "+c.count)
+		})
+	}
+}
+
+func TestPipelinedDeparturesShareARoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const latency = 10 * time.Millisecond
+		w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 2, Replicas: 2, Latency: latency}).Settled()
+		c := w.Dial(0)
+		c.Pipelined("SUBSCRIBE a; SUBSCRIBE b; SUBSCRIBE c; SUBSCRIBE d")
+		c.SendAll("UNSUBSCRIBE a; UNSUBSCRIBE b; UNSUBSCRIBE c; UNSUBSCRIBE d")
+		synctest.Wait() // no virtual time passes, so no notice has arrived
+		if clients := w.Dial(0).Do("CLIENT", "LIST").Str; strings.Count(clients, " sub=0") != strings.Count(clients, " sub=") {
+			t.Errorf("a departure has waited for the other node: %s", clients)
+		}
+		c.Next(`["unsubscribe" "a" :3]`)
+	})
+}
