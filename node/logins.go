@@ -23,7 +23,8 @@ const loginsState = "configured-logins"
 type arrival uint8
 
 const (
-	returns arrival = iota // it is a member, or a standalone node
+	returns arrival = iota // it is a member, or a standalone node with a ring
+	begins                 // it is a standalone node without a stored ring
 	founds                 // it forms a new cluster with other nodes
 	joins                  // it waits for admission
 	fetches                // it is admitted, and has not got the cluster's catalog yet
@@ -66,6 +67,9 @@ func (s *settings) openLogins(node uint64, how arrival, state []byte, save func(
 	}
 	var memory userlist.Memory
 	first := json.Unmarshal(state, &memory) != nil || memory.Values == nil
+	if how == begins && memory.First == nil { // an attempt to join may have left a memory, but no offer
+		how = founds
+	}
 	switch { // the directory may be from a start as a standalone node
 	case how == joins:
 		err = s.records.Drop(catalog.Logins, catalog.Users)
@@ -76,7 +80,7 @@ func (s *settings) openLogins(node uint64, how arrival, state []byte, save func(
 	if first {
 		memory = userlist.NewMemory(file)
 	}
-	offers := first && (how == returns || how == founds)
+	offers := first && how != joins && how != fetches
 	if cfg.RecoverAccess && (offers || !first) { // the password is temporary, so the next usual start does this work
 		return err
 	}
@@ -176,10 +180,12 @@ func (n *Node) arrival() arrival {
 	switch {
 	case n.state.Joining():
 		return joins
+	case n.state.Document() == nil && n.state.Alone():
+		return begins
+	case n.state.Document() == nil:
+		return founds
 	case string(mark) == missingNew:
 		return fetches
-	case n.state.Document() == nil && !n.state.Alone():
-		return founds
 	}
 	return returns
 }

@@ -166,3 +166,28 @@ func TestAnOpenClusterRefusesANodeWithAPassword(t *testing.T) {
 		})
 	}
 }
+
+func TestARefusedNodeKeepsItsPassword(t *testing.T) {
+	for _, founders := range []int{0, 3} {
+		whole.Run(t, whole.Options{Nodes: 1}, func(c *whole.Cluster) {
+			var machines []*whole.Machine
+			var addrs []string
+			for range max(founders, 1) {
+				m := c.NewMachine()
+				maps.Copy(m.Settings, whole.Settings{"join": c.Node(0).Addr(whole.GossipPort), "requirepass": "secret"})
+				m.Start()
+				if m.AwaitExit(time.Minute) == nil {
+					c.Failf("%s is not refused", m)
+				}
+				machines = append(machines, m)
+				addrs = append(addrs, m.Addr(whole.GossipPort))
+			}
+			c.Node(0).Stop()
+			for _, m := range machines {
+				maps.Copy(m.Settings, whole.Settings{"join": "", "founders": strings.Join(addrs[:founders], ",")})
+				m.Start()
+			}
+			expectLogins(c, []string{"secret"}, "wrong")
+		})
+	}
+}
