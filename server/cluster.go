@@ -60,7 +60,7 @@ func clusterMap(s *session, c *resp.Command, _ [][]byte) resp.Value {
 	s.router.Assume(t.Version)
 	s.fetchedMap = t.Version
 	s.srv.oldMaps.ledger.Track(&s.ledgerEntry, s.host(), t.Version)
-	s.recordMap(t)
+	s.recordMap(t, c.Name == "cluster|nodes")
 	switch c.Name {
 	case "cluster|slots":
 		return t.Replies().Slots[s.out.proto-2]

@@ -107,11 +107,14 @@ func (s *session) scanCaution() oldmap.Caution {
 
 // recordMap records that the client has fetched a map. A connection that has selected another database than 0 is of a tool, which
 // only looks for the nodes and does not follow the map.
-func (s *session) recordMap(t *topology.Topology) {
+func (s *session) recordMap(t *topology.Topology, asText bool) {
 	if s.plain {
 		return
 	}
-	s.srv.history().HandOut(t)
+	// People read CLUSTER NODES, and must not end the redirection of plain clients. Libraries that fail at MOVED fetch another form.
+	if !asText || s.attrs.library() != "" {
+		s.srv.history().HandOut(t)
+	}
 	s.srv.oldMaps.ledger.HandOut(s.mapQuestion(), t, s.srv.node.NowMillis())
 }
 

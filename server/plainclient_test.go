@@ -44,9 +44,17 @@ func TestHandedOutSlotsAreServed(t *testing.T) {
 		w := servertest.NewCluster(t, 3, 3)
 		w.Kill(1, 2)
 		w.Kill(2, 3)
-		w.Servers[0].DialCluster().Do("CLUSTER", "SLOTS")
+		w.Servers[0].DialCluster().Do("CLUSTER", "NODES") // a person looks
 		revive(w, 1, 4)
 		revive(w, 2, 5)
+		if countMoved(w.Servers[0].DialCluster()) == 0 {
+			t.Error("a plain client is served")
+		}
+		w.Kill(1, 6)
+		w.Kill(2, 7)
+		w.Servers[0].DialCluster().Do("CLUSTER", "SLOTS")
+		revive(w, 1, 8)
+		revive(w, 2, 9)
 		if n := countMoved(w.Servers[0].DialAs("jedis")); n > 0 {
 			t.Errorf("%d keys are redirected", n)
 		}
