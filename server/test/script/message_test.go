@@ -71,6 +71,9 @@ func TestScriptsCountReceivers(t *testing.T) {
 			for _, setup := range []struct{ port, db string }{{r.ForwardAddr, "0"}, {r.ForwardAddr, "1"}, {r.ClusterAddr, "0"}, {r.ClusterAddr, "1"}} {
 				c := r.Dial(setup.port)
 				c.Want("OK", "SELECT", setup.db)
+				if setup.port == r.ClusterAddr {
+					c.Want("OK", "READONLY") // so every replica serves SPUBLISH
+				}
 				for _, name := range []string{"publish", "spublish"} {
 					want := fmt.Sprint(":", c.Do(name, "news", "x").Int)
 					for _, key := range keys { // the key is not declared, so no node redirects the client
