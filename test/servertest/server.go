@@ -132,9 +132,6 @@ func (r *Server) DialForward() *Client { return r.Dial(r.ForwardAddr) }
 // DialCluster connects a client to the cluster port.
 func (r *Server) DialCluster() *Client { return r.Dial(r.ClusterAddr) }
 
-// FetchMap makes the nodes take all clients of the test for cluster clients, because they share an IP address.
-func (r *Server) FetchMap() { r.DialCluster().Do("CLUSTER", "SLOTS") }
-
 // configTable lets a test change the settings. CONFIG finds no setting in it, so it sets none.
 type configTable struct {
 	server.ConfigTable
