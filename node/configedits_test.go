@@ -143,6 +143,7 @@ func TestLaterOfConfigurationAndCommandWins(t *testing.T) {
 		newRules = "file users: [{name: app, password: a, rules: +set}]; "
 		newPass  = "file users: [{name: app, password: c, rules: +get}]; "
 		noUser   = "file maxmemory: 1gb; "
+		recovery = "start RONDO_RECOVER_ACCESS=yes RONDO_REQUIREPASS=t; "
 		// The file is from config import of release 0.8. The hash is that of the password a.
 		imported = "users: [{name: default, rules: 'reset on #ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb ~* +@all'}]\nrequirepass: "
 	)
@@ -167,6 +168,8 @@ func TestLaterOfConfigurationAndCommandWins(t *testing.T) {
 		"rewrite of a deleted user":       user + "deluser app; rewrite; unwritten app; wipe; start; refuses app a",
 		"rewrite of users in a text":      "file users: '[{name: app, password: a}, {name: kept, password: k}]'; start; deluser app; rewrite; wipe; start; refuses app a; accepts kept k",
 		"rewrite before a new user":       "file; start; " + newPass + "rewrite; start; accepts app c",
+		"rewrite in a recovery":           "file; start; " + newPass + recovery + "rewrite; start; accepts app c",
+		"rewrite in a first recovery":     "file requirepass: a; " + recovery + "rewrite; start; refuses default x; accepts default a",
 		"rewrite of an unchanged user":    user + "setuser app >b; rewrite; written password: a",
 		"password of the file":            "file requirepass: a; start; file requirepass: c; start; accepts default c; refuses default a",
 		"password of the file, full disk": "file requirepass: a; start; file requirepass: c; fail; start; refuses default a; recover; accepts default c",

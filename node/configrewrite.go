@@ -99,7 +99,8 @@ func (r *rewrite) renewEntry(entry *acl.User) error {
 func (r *rewrite) hasKnown(name string) bool {
 	_, deleted := acl.Recorded(r.seen, acl.UserRecord+name)
 	atStart := slices.ContainsFunc(r.cfg.UserList(), func(u conf.User) bool { return u.Name == name })
-	return deleted || atStart || userlist.In(r.seen).HasEdited(name)
+	judged := atStart && !r.cfg.RecoverAccess // a recovery leaves new entries to the next start
+	return deleted || judged || userlist.In(r.seen).HasEdited(name)
 }
 
 // renewRequirePass writes the password if this node knows it. Otherwise the hashes in the default user's entry replace an old password.
@@ -113,6 +114,8 @@ func (r *rewrite) renewRequirePass(inFile string) error {
 	r.cfg.RequirePass = ""
 	switch {
 	case !old && !commanded:
+		return nil
+	case now.NoPass && !commanded && r.cfg.RecoverAccess: // a recovery leaves the file's password to the next start
 		return nil
 	case now.NoPass:
 	case accepts(r.password):
