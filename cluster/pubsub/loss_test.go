@@ -269,9 +269,12 @@ func TestFormerMemberReturns(t *testing.T) {
 func TestDepartureFollowsCountedMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, a, b, _ := openThree(t)
-		s.setLoss(loseAll)
+		s.setLoss(func(_ object.NodeID, m *wire.Notice) bool { return m.What == whatMessage })
 		a.publish("x", "1")
-		s.setLoss(nil)
+		time.AfterFunc(toldPoll/2, func() {
+			s.setLoss(nil)
+			a.Tick()
+		})
 		b.Tell([]Interest{{Topic: Channel, Name: "x"}}).Wait()
 		b.deliver(&Message{Name: []byte("left")})
 		if n := a.publish("x", "2"); n != 0 {
