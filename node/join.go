@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/member"
 	"github.com/rondokv/rondo/cluster/member/peer"
 	"github.com/rondokv/rondo/conf"
@@ -127,6 +128,10 @@ func (n *Node) startJoining(ctx context.Context, cfg conf.Config, ln listeners) 
 	responder := openStartup(ln, "This node is not admitted to the ring yet", codeLoading, n.adminRoutes)
 	err = n.wait(ctx, cfg, ln, n.progressReporter(cfg, responder))
 	if err := errors.Join(err, responder.close()); err != nil {
+		return err
+	}
+	// The directory may have users from a start as a standalone node. They stay until the admission, because a join can fail.
+	if err := n.catalog.Drop(catalog.Users); err != nil {
 		return err
 	}
 	doc := n.state.Document()

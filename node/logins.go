@@ -70,13 +70,10 @@ func (s *settings) openLogins(node uint64, how arrival, state []byte, save func(
 	if how == begins && memory.First == nil { // an attempt to join may have left a memory, but no offer
 		how = founds
 	}
-	switch how { // the directory may be from a start as a standalone node
-	case joins:
-		err = s.records.Drop(catalog.Logins, catalog.Users)
-	case founds:
+	if how == joins || how == founds { // the directory may be from a start as a standalone node
+		first = true
 		err = s.records.Drop(catalog.Logins)
 	}
-	first = first || how == joins || how == founds
 	if first {
 		memory = userlist.NewMemory(file)
 	}

@@ -191,3 +191,33 @@ func TestARefusedNodeKeepsItsPassword(t *testing.T) {
 		})
 	}
 }
+
+func TestAStandaloneNodeKeepsItsUsersUntilItsAdmission(t *testing.T) {
+	whole.Run(t, whole.Options{Nodes: 1, Settings: whole.Settings{"requirepass": "secret"}}, func(c *whole.Cluster) {
+		m := c.NewMachine()
+		linked := maps.Clone(m.Settings)
+		startStandalone := func() {
+			m.Settings = maps.Clone(linked)
+			m.Settings["peer"] = "0.0.0.0:0" // the node cannot be joined, so it stores no ring
+			m.Start()
+		}
+		startJoining := func(password string) {
+			m.Stop()
+			m.Settings = maps.Clone(linked)
+			maps.Copy(m.Settings, whole.Settings{"join": c.Node(0).Addr(whole.GossipPort), "requirepass": password})
+			m.Start()
+		}
+		startStandalone()
+		expectReply(c, loggedIn(c, m, "secret"), "OK", "ACL SETUSER app on >a")
+
+		startJoining("")
+		if m.AwaitExit(time.Minute) == nil {
+			c.Failf("%s is not refused", m)
+		}
+		startStandalone()
+		loggedIn(c, m, "app a")
+
+		startJoining("secret")
+		expectLogins(c, []string{"secret"}, "app a")
+	})
+}
