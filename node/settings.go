@@ -297,7 +297,7 @@ func logIgnoredSettings(log *slog.Logger, cfg conf.Config, d *founding.Document)
 		tell("founders", strings.Join(d.Founders, ","), "new nodes start with --join; this node uses the list only to find the members")
 	}
 	if cfg.Join != "" && d.Epoch == founding.FirstEpoch && len(d.Founders) == 0 {
-		log.Warn("this node does not join others: its data directory has a ring of its own, which other nodes can join. To join them instead, it must begin with an empty data directory", "join", cfg.Join)
+		log.Warn("this standalone node ignores join, and keeps its data. To grow it into a cluster, start the new nodes, which join it. Only a node with an empty data directory can join another cluster", "join", cfg.Join)
 	}
 	const byPlan = "rondo admin ring plan --replicas"
 	switch {
