@@ -12,7 +12,7 @@ import (
 
 // SingleAdvice is for users who come from a single Redis, and SinglePage explains it.
 const (
-	SingleAdvice = "Some libraries take Rondo's default port for a Redis Cluster, and then refuse commands or rename keys. " +
+	SingleAdvice = "In a cluster, Rondo's default port answers MOVED, as Redis Cluster does. Some libraries detect a cluster there even on a standalone node, and then refuse commands or rename keys. " +
 		"Start Rondo with --cluster.commands=false, or connect the applications to the forwarding port."
 	SinglePage = "docs/clients.md#replace-a-single-redis"
 )
