@@ -256,7 +256,6 @@ type longWriter struct {
 
 // send sends the reply that l describes. After an error nothing was sent.
 func (w *longWriter) send(all *cluster.Elements, l *command.Long) error {
-	defer w.out.conn.Hurry()()
 	if l.Sorted != nil {
 		return w.sendSorted(all, l)
 	}

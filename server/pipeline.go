@@ -70,6 +70,9 @@ func (s *session) answer() {
 	}
 	steps := p.steps[:p.used]
 	s.exec.Settle()
+	if s.exec.HoldsSnapshot() { // any reply of the chunk may wait for the client
+		defer s.conn.Hurry()()
+	}
 	if s.srv.tracker.Clients() > 0 { // before a worker can get a job that refers to these keys
 		for _, t := range steps {
 			s.exec.InvalidateWrites(&t.Step)

@@ -138,6 +138,7 @@ type Executor struct {
 	pending    []*Step         // whose results Settle collects
 	unsplit    []*Step         // see splitReads
 	replyBytes int             // see ReplyBytes
+	long       bool            // see HoldsSnapshot
 	expiries   int             // see Throttle
 	pass       pass
 	// present is the wall clock. It is read once for all steps that start while Since is presentFor.
@@ -354,6 +355,9 @@ func (x *Executor) collect(t *Step) {
 	}
 	x.finishEffects(t)
 	x.replyBytes += ReplySize(&t.Reply)
+	if t.Reply.Kind == resp.KindNone && longOf(t.op) != nil {
+		x.long = true
+	}
 }
 
 func (x *Executor) collectTwoPhase(t *Step) {
@@ -375,11 +379,14 @@ func (x *Executor) reportPanic(t *Step) {
 // ReplyBytes returns roughly the memory of the replies since the last Release.
 func (x *Executor) ReplyBytes() int { return x.replyBytes }
 
+// HoldsSnapshot reports whether a step since the last Release has a Long reply. Such a step holds a snapshot until its Reset.
+func (x *Executor) HoldsSnapshot() bool { return x.long }
+
 // Release recycles the memory that replies may point into. REQUIRES: all steps are settled, and their replies are encoded.
 func (x *Executor) Release() {
 	x.groups.release()
 	x.pass.nextCommand()
-	x.replyBytes = 0
+	x.replyBytes, x.long = 0, false
 }
 
 // Trim frees the memory that an idle connection does not need. REQUIRES: Release was called.

@@ -195,6 +195,22 @@ func TestUnreadLongReplyFreesItsSnapshot(t *testing.T) {
 	}
 }
 
+// The snapshot lasts until the later replies of a pipeline are written too.
+func TestUnreadPipelineFreesItsSnapshot(t *testing.T) {
+	store := new(countedStore)
+	r := servertest.NewServerOver(t, func(s *servertest.FailingStore) cluster.Store { store.FailingStore = s; return store })
+	c := r.DialCluster()
+	longHash(c, 1000, 0, "v")
+	c.Do("SET", "{l}s", "short") // short replies first, so that both commands run together
+	c.Do("GET", "{l}s")
+	c.Do("HGETALL", "{l}h")
+	c.Do("SET", "{l}s", strings.Repeat("v", 15<<20)) // more than the sockets hold
+	r.Configure(func(s *server.Settings) { s.WriteTimeout = 100 * time.Millisecond })
+	before := store.taken.Load()
+	c.Send(slices.Concat(servertest.Encode("HGETALL", "{l}h"), servertest.Encode("GET", "{l}s")))
+	servertest.Eventually(t, "the snapshot is closed", func() bool { return store.taken.Load() > before && store.open.Load() == 0 })
+}
+
 // Where the rest of a reply cannot be read, the client must not take what follows for it.
 func TestLongReplyBreaksOff(t *testing.T) {
 	store := new(countedStore)
