@@ -89,6 +89,9 @@ func (s stray) meant(l *Loaded) string {
 	if name == "USER" && userName.MatchString(s.text) { // the account of an image or an application, and not the list of the setting users
 		return ""
 	}
+	if setting, ok := otherName(name); ok {
+		return Setting{Name: setting}.Env()
+	}
 	if near := nearestSettings(name); len(near) > 0 {
 		// A first word fits several settings, so the value decides. A text or a path takes any value.
 		i := slices.IndexFunc(near, func(row Setting) bool {
@@ -104,6 +107,14 @@ func (s stray) meant(l *Loaded) string {
 		return Setting{Name: "requirepass"}.Env()
 	}
 	return ""
+}
+
+// otherName returns the setting for a name that Redis or other servers use, and that is too far from the setting's own name for a typo.
+func otherName(name string) (setting string, ok bool) {
+	setting, ok = map[string]string{
+		"APPENDONLY": "durability", "BIND": "listen", "DATADIR": "dir", "MAXMEM": "maxmemory", "REQUIREPASSWORD": "requirepass",
+	}[strings.ReplaceAll(name, "_", "")]
+	return setting, ok
 }
 
 // nearestSettings returns the settings that a variable's name, without its prefix, misses by the fewest mistakes.
