@@ -170,9 +170,11 @@ func (b *blocking) wait(waiter *cluster.Waiter, try func(due []int) bool) (tried
 			b.t.Override(bad.Value())
 			return false
 		}
+		s.setWriting(b.e.write)
 		if paused, _ := s.srv.pause.state(s.srv.nanos(), b.e.write); paused <= 0 && try(due) {
 			return true
 		}
+		s.setWriting(false)
 		b.t.Override(resp.NilArray())
 		b.waiter.Rest()
 		if unblock == nil { // the look after joining the queues may be out of turn, so the client counts as blocked only from here on

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/conn"
 )
@@ -43,9 +44,14 @@ func (s *session) askPeers(args [][]byte) (sum ClientAnswer, missed []string) {
 		return sum, nil
 	}
 	t := s.srv.topology()
-	sum, confirmed := s.srv.opt.AskPeers(ClientQuery{Args: args})
-	for i, m := range t.Members {
-		if i != int(t.SelfIndex) && !slices.Contains(confirmed, m.Node) {
+	others := slices.Delete(slices.Clone(t.Members), int(t.SelfIndex), int(t.SelfIndex)+1)
+	nodes := make([]object.NodeID, len(others))
+	for i, m := range others {
+		nodes[i] = m.Node
+	}
+	sum, confirmed := s.srv.opt.AskPeers(nodes, ClientQuery{Args: args})
+	for _, m := range others {
+		if !slices.Contains(confirmed, m.Node) {
 			missed = append(missed, net.JoinHostPort(m.Host, strconv.Itoa(m.Port)))
 		}
 	}
@@ -82,7 +88,7 @@ func (c Clients) Answer(q ClientQuery) (ClientAnswer, error) {
 	case "unblock":
 		a.Count, bad = c.unblock(q.Args)
 	case "pause":
-		bad = c.srv.pauseClients(q.Args)
+		bad = c.pause(q.Args)
 	case "unpause":
 		c.srv.pause.clear()
 	default:
@@ -128,6 +134,16 @@ func (c Clients) kill(p filterParser, q ClientQuery) (killed int64, bad resp.Err
 		}
 	}
 	return killed, ""
+}
+
+const errLatePause resp.Error = "ERR the node has just been frozen, so the pause may be over"
+
+// pause refuses a query that may have waited while this node was frozen. Its client may have sent UNPAUSE since, which has missed this node.
+func (c Clients) pause(args [][]byte) resp.Error {
+	if c.srv.node.StoodStill() {
+		return errLatePause
+	}
+	return c.srv.pauseClients(args)
 }
 
 func (c Clients) unblock(args [][]byte) (unblocked int64, bad resp.Error) {

@@ -33,8 +33,6 @@ type sharingServer struct {
 	peerDown      atomic.Bool
 }
 
-const peerID object.NodeID = 3
-
 type fixedTopology struct{ t *topology.Topology }
 
 func (f fixedTopology) Topology() *topology.Topology { return f.t }
@@ -47,13 +45,13 @@ func newSharingServer(t *testing.T, peer *sharingServer) *sharingServer {
 		if peer == nil {
 			return
 		}
-		members := []topology.Member{{Node: 2, Host: "127.0.0.1", Port: 1}, {Node: peerID, Host: "db3", Port: 6379}}
+		members := []topology.Member{{Node: 2, Host: "127.0.0.1", Port: 1}, {Node: 3, Host: "db3", Port: 6379}}
 		both, err := topology.New(topology.View{Version: 1, Self: 2, Members: members, Lists: [][]object.NodeID{{2}}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		o.Topology = fixedTopology{both} // the ids of two nodes differ by their tags
-		o.AskPeers = func(q server.ClientQuery) (sum server.ClientAnswer, confirmed []object.NodeID) {
+		o.AskPeers = func(nodes []object.NodeID, q server.ClientQuery) (sum server.ClientAnswer, confirmed []object.NodeID) {
 			for more := true; more; more = q.After != 0 {
 				if r.peerDown.Load() {
 					return sum, nil
@@ -67,7 +65,7 @@ func newSharingServer(t *testing.T, peer *sharingServer) *sharingServer {
 				sum.Count += a.Count
 				q.After = a.Next
 			}
-			return sum, []object.NodeID{peerID}
+			return sum, nodes
 		}
 	})
 	return r

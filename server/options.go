@@ -41,9 +41,9 @@ type Options struct {
 	// Replica is a further port like Tracked, where ROLE, HELLO and INFO describe a replica; nil: none. It needs Tracked, whose CutOff
 	// applies to both ports.
 	Replica ReplicaListener
-	// AskPeers runs a query with Clients.Answer on the other nodes. It returns the sum of all pages, and the nodes that have answered
+	// AskPeers runs a query with Clients.Answer on other nodes. It returns the sum of all pages, and the nodes that have answered
 	// without an error. It is called concurrently, and may block for a few seconds. nil: there are no other nodes.
-	AskPeers func(ClientQuery) (sum ClientAnswer, confirmed []object.NodeID)
+	AskPeers func([]object.NodeID, ClientQuery) (sum ClientAnswer, confirmed []object.NodeID)
 	// Admin is the listener for HTTP: metrics, health and profiles. nil: none.
 	Admin net.Listener
 	// NoProfiles turns off /debug/pprof/, which is otherwise served if Admin listens on loopback.

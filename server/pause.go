@@ -50,7 +50,7 @@ func (s *Server) pauseClients(args [][]byte) resp.Error {
 	until := now + min(ms, maxPause.Milliseconds())*int64(time.Millisecond)
 	s.pause.set(until, writesOnly)
 	for _, o := range s.sessions.all() {
-		for o.runsWrite() && s.nanos() < until {
+		for o.writing.Load() && s.nanos() < until {
 			if s.nanos()-now > int64(pauseWait) {
 				return resp.ErrWriteOutlastsPause
 			}
@@ -61,17 +61,11 @@ func (s *Server) pauseClients(args [][]byte) resp.Error {
 }
 
 // setWriting shows whether the session has unanswered writes. A write sets it before it looks at the pause. Then either the write sees
-// the pause, or pauseClients sees the write.
+// the pause, or pauseClients sees the write. A session clears it before it waits.
 func (s *session) setWriting(on bool) {
 	if s.writing.Load() != on {
 		s.writing.Store(on)
 	}
-}
-
-// runsWrite reports whether a write of the session may be under way. A session that waits looks at the pause again before it writes.
-// Any goroutine may call it.
-func (s *session) runsWrite() bool {
-	return s.writing.Load() && !s.blocked.active.Load() && !s.awaitsRate.Load()
 }
 
 // pauseGate is CLIENT PAUSE. It holds commands back until a certain time, or until a client opens it.
@@ -133,6 +127,9 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 		return true
 	}
 	for polls := 0; ; polls++ {
+		if write {
+			s.setWriting(true)
+		}
 		wait, changed := s.srv.pause.state(s.srv.nanos(), write)
 		if wait <= 0 && polls < throttlePolls && e.throttled(&s.srv.opt) {
 			wait = int64(throttlePoll)
@@ -141,6 +138,7 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 			return true
 		}
 		s.answer()
+		s.setWriting(false)
 		s.sendAll()
 		s.lastCmd.Store(e.cmd)
 		if !s.block(time.Duration(wait), changed) || s.out.gone && s.dropIfAbandoned(e, args) {

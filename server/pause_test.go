@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/rondokv/rondo/resp"
+	"github.com/rondokv/rondo/server"
 	"github.com/rondokv/rondo/test/servertest"
 )
 
@@ -47,4 +48,17 @@ func TestPauseWaitsForNoClientThatOnlyWaits(t *testing.T) {
 			})
 		})
 	}
+}
+
+type thawedNode struct{ server.Node }
+
+func (thawedNode) StoodStill() bool { return true }
+
+func TestPauseOfAPeerThatArrivesAfterAFreezeIsRefused(t *testing.T) {
+	r := servertest.NewServer(t, func(o *server.Options) { o.Node = thawedNode{o.Node} })
+	pause := server.ClientQuery{Args: server.ArgsOf([]string{"CLIENT", "PAUSE", "3600000", "WRITE"})}
+	if _, err := server.ClientsOf(r.Srv).Answer(pause); err == nil {
+		t.Fatal("the pause is confirmed")
+	}
+	r.DialForward().Want("OK", "SET", "k", "v")
 }

@@ -33,9 +33,8 @@ type asker interface {
 
 // Peers asks the other nodes about their clients. Any goroutine may use it.
 type Peers struct {
-	asker     asker
-	reachable func() []object.NodeID
-	log       *slog.Logger
+	asker asker
+	log   *slog.Logger
 
 	mu    sync.Mutex
 	slots map[object.NodeID]chan struct{} // one element for each question under way
@@ -44,7 +43,7 @@ type Peers struct {
 // New returns the peers of a node, and answers their questions. serving returns nil while the node starts.
 func New(e *ask.Exchange, serving func() *server.Server, log *slog.Logger) *Peers {
 	e.Handle(ask.Clients, func(_ object.NodeID, body []byte) ([]byte, error) { return answerPeer(serving(), body) })
-	return &Peers{asker: e, reachable: e.Peers, log: log}
+	return &Peers{asker: e, log: log}
 }
 
 func answerPeer(srv *server.Server, body []byte) ([]byte, error) {
@@ -62,9 +61,8 @@ func answerPeer(srv *server.Server, body []byte) ([]byte, error) {
 	return json.Marshal(a)
 }
 
-// Ask is server.Options.AskPeers. It asks all reachable nodes at once.
-func (p *Peers) Ask(q server.ClientQuery) (sum server.ClientAnswer, confirmed []object.NodeID) {
-	nodes := p.reachable()
+// Ask is server.Options.AskPeers. It asks all nodes at once. A node that counts as down may still have clients, and answers if it has a link.
+func (p *Peers) Ask(nodes []object.NodeID, q server.ClientQuery) (sum server.ClientAnswer, confirmed []object.NodeID) {
 	answers, errs := make([]server.ClientAnswer, len(nodes)), make([]error, len(nodes))
 	var asked sync.WaitGroup
 	for i, slots := range p.slotsOf(nodes) {
@@ -75,7 +73,7 @@ func (p *Peers) Ask(q server.ClientQuery) (sum server.ClientAnswer, confirmed []
 		sum.Lines = append(sum.Lines, a.Lines...)
 		sum.Count += a.Count
 		if errs[i] != nil {
-			p.log.Warn("a CLIENT command may have missed the clients of another node", "node", fmt.Sprintf("%016x", uint64(nodes[i])), "err", errs[i])
+			p.log.Debug("a CLIENT command may have missed the clients of another node", "node", fmt.Sprintf("%016x", uint64(nodes[i])), "err", errs[i])
 			continue
 		}
 		confirmed = append(confirmed, nodes[i])

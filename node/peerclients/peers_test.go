@@ -56,14 +56,13 @@ func (m *mixedPeers) Ask(to object.NodeID, _ ask.Question, body []byte, timeout 
 func TestFailedPeersAreNotConfirmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := new(mixedPeers)
-		p := &Peers{asker: nodes, log: slog.New(slog.DiscardHandler), reachable: func() []object.NodeID {
-			return []object.NodeID{pagedNode, garblingNode, hangingNode, deadNode, busyNode, fullNode}
-		}}
+		p := &Peers{asker: nodes, log: slog.New(slog.DiscardHandler)}
+		all := []object.NodeID{pagedNode, garblingNode, hangingNode, deadNode, busyNode, fullNode}
 		began := time.Now()
 		var clients sync.WaitGroup
 		for range 50 {
 			clients.Go(func() {
-				got, confirmed := p.Ask(server.ClientQuery{})
+				got, confirmed := p.Ask(all, server.ClientQuery{})
 				if string(got.Lines) != "a\nb\nc\n" || got.Count != 3 {
 					t.Errorf("lines %q, count %d", got.Lines, got.Count)
 				}
