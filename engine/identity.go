@@ -136,6 +136,18 @@ func readIdentity(fs vfs.FS, dir string, l *logfs.Latch) (f *identityFile, ok bo
 	return f, true, nil
 }
 
+// NodeIn returns the id of the node whose data directory is dir. It changes nothing, so the node may be running.
+func NodeIn(dir string) (object.NodeID, error) {
+	name := vfs.Default.PathJoin(dir, identityName)
+	file, err := vfs.Default.Open(name)
+	if err != nil {
+		return 0, fmt.Errorf("engine: open %s: %w", name, err)
+	}
+	f := identityFile{f: file}
+	err = errors.Join(f.load(name), f.close())
+	return f.cur.Node, err
+}
+
 func (f *identityFile) load(name string) error {
 	good, blank := 0, true
 	for slot := range 2 {

@@ -33,6 +33,8 @@ type Policy struct {
 	Cluster string
 	// Caller is the cluster.name in the caller's settings, if any. A name chooses no cluster, but another name rules a cluster out.
 	Caller string
+	// CallerNode, unless 0, is the node in the data directory of the caller's settings. It rules out every Line that lacks this node.
+	CallerNode object.NodeID
 }
 
 // selectsByRule reports whether the policy can delete a finished backup that it does not name.

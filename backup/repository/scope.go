@@ -36,6 +36,8 @@ func (r *Repository) scopeOf(p Policy, all []Backup) (scope, error) {
 		return scope{}, r.askForCluster("backups of several clusters", lines)
 	case p.Caller != "" && p.Caller != lines[0].last.Cluster:
 		return scope{}, r.askForCluster("no backup of a cluster named "+p.Caller, lines)
+	case p.CallerNode != 0 && !LineOf(Backup{Members: []Member{{Node: p.CallerNode}}}, all).Has(lines[0].last):
+		return scope{}, r.askForCluster("no backup of the node that the settings describe", lines)
 	}
 	return scope{}, nil
 }

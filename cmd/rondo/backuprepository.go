@@ -19,6 +19,7 @@ import (
 	"github.com/rondokv/rondo/cmd/rondo/cli"
 	"github.com/rondokv/rondo/cmd/rondo/help"
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/engine"
 	"github.com/rondokv/rondo/internal/stdx"
 )
 
@@ -47,6 +48,7 @@ type repositoryFlags struct {
 	ofTier bool // the command also takes the S3 settings of the tier
 
 	clusterName string // open sets it, unless cluster.name has its default
+	dir         string // open sets it if the settings come from a file, or name a data directory
 }
 
 func (o *repositoryFlags) bind(cmd *cobra.Command) *cobra.Command {
@@ -71,6 +73,9 @@ func (o *repositoryFlags) open(cmd *cobra.Command, args []string) (*repository.R
 	}
 	if l.Source("cluster.name") != conf.SourceDefault {
 		o.clusterName = l.ClusterName
+	}
+	if l.File != "" || conf.IsGiven(l.Source("dir")) {
+		o.dir = l.Dir
 	}
 	location := l.BackupTo
 	if len(args) > 0 {
@@ -194,6 +199,9 @@ remaining backup needs. It is safe to run during a backup.`,
 				return err
 			}
 			policy.Caller = o.clusterName
+			if o.dir != "" {
+				policy.CallerNode, _ = engine.NodeIn(o.dir) // a machine that only prunes has no data directory
+			}
 			policy.Names = args[min(1, len(args)):]
 			if cmd.Flags().Changed("like") {
 				owner, err := repo.Find(cmd.Context(), like)

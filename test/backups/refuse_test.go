@@ -118,7 +118,11 @@ func TestPruneAsksForItsCluster(t *testing.T) {
 	harness.Must(t, os.WriteFile(file, []byte("cluster.name: blog\n"), 0o600))
 	shop.repository("prune", "--keep", "1", "--config", file).expect(1, "no backup of a cluster named blog")
 
-	blog := alone(t, location)
+	blog := alone(t, location) // it has the same name as the shop, and no backup yet
+	harness.Must(t, os.WriteFile(file, []byte("dir: "+blog.nodes[0].Dir+"\n"), 0o600))
+	blog.repository("prune", "--keep", "1", "--config", file).expect(1, "no backup of the node")
+	harness.Must(t, os.WriteFile(file, []byte("dir: "+shop.nodes[0].Dir+"\n"), 0o600))
+	shop.repository("prune", "--keep", "1", "--config", file, "--dry-run").expect(0, "Would delete 1 backup")
 	blog.backUp("nightly-1").expect(0)
 	blog.backUp("nightly-2").expect(0)
 	choices := strings.Split(blog.repository("prune", "--keep", "1").expect(1, "several clusters").err.String(), "--cluster ")
