@@ -31,6 +31,7 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 	s.out.box.OpenIfRequested()
 	for prefetched, fetched, paid := 0, 0, 0; len(cmds) > 0 && !s.out.closing && !s.exec.Panicked; {
 		if s.pipe.used >= chunkSteps || s.pipe.held+s.exec.ReplyBytes() >= chunkBytes {
+			s.endWrites()
 			s.answer()
 			s.refreshLogin()
 		}
@@ -66,8 +67,8 @@ func (s *session) Serve(cmds [][][]byte, readAt int64) (outcome conn.Outcome) {
 		cmds, prefetched, fetched = cmds[n:], prefetched-n, fetched-n
 		paid -= n
 	}
+	s.endWrites()
 	s.answer()
-	s.setWriting(false)
 	s.out.flush()
 	s.endRouting()
 	s.out.endBatch()
@@ -284,8 +285,10 @@ func (s *session) nextSilent() bool {
 // answered, and its time is measured separately.
 func (s *session) runHandler(e *entry, args [][]byte) {
 	if !e.free {
+		if !e.write && !s.tx.open { // a pause need not wait for WAIT or SYNC
+			s.endWrites()
+		}
 		s.answer()
-		s.setWriting(e.write || s.tx.open) // a pause need not wait for WAIT or SYNC
 		s.exec.Since = s.srv.nanos()
 	}
 	if s.exec.InDoubt() && (e.write || e.cmd.Publishes() || e.cmd.Name == "exec") {

@@ -68,6 +68,14 @@ func (s *session) setWriting(on bool) {
 	}
 }
 
+// endWrites finishes the session's writes, and clears its flag. It precedes the replies, which a slow client can delay without limit.
+func (s *session) endWrites() {
+	if s.writing.Load() {
+		s.exec.Settle()
+		s.writing.Store(false)
+	}
+}
+
 // pauseGate is CLIENT PAUSE. It holds commands back until a certain time, or until a client opens it.
 type pauseGate struct {
 	on atomic.Bool // checked once for each batch
@@ -137,8 +145,8 @@ func (s *session) heldBack(e *entry, args [][]byte) (run bool) {
 		if wait <= 0 {
 			return true
 		}
+		s.endWrites()
 		s.answer()
-		s.setWriting(false)
 		s.sendAll()
 		s.lastCmd.Store(e.cmd)
 		if !s.block(time.Duration(wait), changed) || s.out.gone && s.dropIfAbandoned(e, args) {

@@ -32,8 +32,8 @@ func (s *session) isPaced() bool {
 
 // awaitRate answers the earlier commands, and waits until n commands may run. It returns false if the wait has ended for another reason.
 func (s *session) awaitRate(limiter *acl.Limiter, n int) bool {
+	s.endWrites()
 	s.answer()
-	s.setWriting(false)
 	s.sendAll()
 	s.awaitsRate.Store(true)
 	defer s.awaitsRate.Store(false)

@@ -574,3 +574,14 @@ func TestLongReplyWithMissedChanges(t *testing.T) {
 		}
 	})
 }
+
+func TestPauseDoesNotWaitForAnUnreadReply(t *testing.T) {
+	store := new(countedStore)
+	r := servertest.NewServerOver(t, func(s *servertest.FailingStore) cluster.Store { store.FailingStore = s; return store })
+	c := r.DialCluster()
+	longHash(c, 1000, 0, strings.Repeat("v", 20<<10)) // more than the sockets hold
+	before := store.taken.Load()
+	c.Send(slices.Concat(servertest.Encode("SET", "{l}s", "v"), servertest.Encode("HGETALL", "{l}h")))
+	servertest.Eventually(t, "the long reply has begun", func() bool { return store.taken.Load() > before })
+	r.DialCluster().Want("OK", "CLIENT", "PAUSE", "60000", "WRITE")
+}
