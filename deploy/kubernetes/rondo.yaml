@@ -415,4 +415,4 @@ spec:
       accessModes: [ReadWriteOnce]
       resources:
         requests: {storage: 10Gi}
-# Checksum: 7c16a042dcd33294
+# Checksum: 401781a81de33fac
