@@ -10,8 +10,12 @@
   reason: each node is asked twice for its occupied partitions, and gets a tombstone
 
 - commands: [sync]
-  each: 64
-  reason: each node is asked for 16 databases, and more of the reads are forwarded
+  each: 112
+  reason: each partition is read at two replicas, and on 24 nodes usually neither is the client's node
+
+- commands: [info]
+  each: 3
+  reason: any node may have the only keys of a database
 
 - commands: [keyinfo]
   each: 3
