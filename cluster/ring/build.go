@@ -13,7 +13,9 @@ func Build(members []Node, o Options) (*Ring, error) {
 	}
 	t := l.wrap()
 	t.arrange(func(int) bool { return true })
-	return t.ring(1), nil
+	r := t.ring(1)
+	r.logs = o.Logs && len(members) > 1
+	return r, nil
 }
 
 func (t *table) ring(epoch Epoch) *Ring {
