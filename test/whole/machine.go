@@ -19,6 +19,8 @@ type Machine struct {
 	IP   netip.Addr
 	// Settings apply at the next Start.
 	Settings Settings
+	// Logs stands for RONDO_LOGS=1 at the next Start.
+	Logs bool
 
 	cluster   *Cluster
 	disk      disk
@@ -49,7 +51,7 @@ func (m *Machine) Start() {
 
 func (m *Machine) config() (conf.Config, error) {
 	cfg := conf.Default()
-	cfg.Dir = m.disk.dir()
+	cfg.Dir, cfg.Logs = m.disk.dir(), m.Logs
 	for name, value := range m.Settings {
 		s, known := conf.Lookup(name)
 		if !known {
