@@ -188,7 +188,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 		r.Exec.In.LoadsLast = summaries
 		eval.Explore(r, tx.Env, &op.Reads)
 		r.Exec.In.LoadsLast = false
-		if tx.shrink(now, op) || tx.answerIfLeft(op) {
+		if tx.co.Shrink(now, op) || tx.answerIfLeft(op) {
 			return
 		}
 	}
