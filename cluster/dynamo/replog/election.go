@@ -1,0 +1,216 @@
+package replog
+
+import (
+	"github.com/rondokv/rondo/cluster/clock/timing"
+	"github.com/rondokv/rondo/cluster/wire"
+	"github.com/rondokv/rondo/datatype/object"
+)
+
+const (
+	// promiseID is the wire.Header.ID of a question for a promise. It differs from the numbers of confirmations.
+	promiseID = 1 << 63
+	// campaignLimit is how long a campaign may go without progress.
+	campaignLimit = 2000 * timing.Millisecond
+	// After a failed campaign, a node pauses for a random time of up to longestBackoff, so that two candidates part.
+	longestBackoff = 40 * timing.Millisecond
+)
+
+// campaign is a try to lead:
+//
+//	ask for promises ── a majority ──> promise too ── fetch what the highest log has more ──> lead
+type campaign struct {
+	ballot   wire.Ballot
+	promises Members
+	// source has the highest log among the promises, which ends at goal. It is 0 until enough replicas have promised.
+	source object.NodeID
+	goal   wire.Position
+
+	advancedAt, askAt timing.Time
+}
+
+// Campaign makes this node try to lead, unless it does. The partitions are visited when the try has ended.
+func (p *Port) Campaign() {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.leading == nil && l.campaign == nil {
+		l.succession.wanted = true
+		l.wake()
+	}
+}
+
+// promise refuses all lower ballots from now on. A ballot that this node has tried to get ends.
+func (l *Log) promise(b wire.Ballot) {
+	if b == l.promised {
+		return
+	}
+	if b.Node != l.self {
+		l.resign()
+	}
+	l.failHeldReads()
+	l.promised, l.watched = b, 0
+	l.following = following{answers: l.following.answers, reports: l.following.reports}
+	l.disk.headDue, l.disk.syncDue = true, true
+}
+
+// grants reports whether a candidate gets a promise. Its counter must be new, so a node that has missed a ballot cannot depose that leader
+// unknowingly.
+func (l *Log) grants(b wire.Ballot) bool {
+	if l.lost || l.campaign != nil && b.Compare(l.campaign.ballot) < 0 {
+		return false
+	}
+	return b == l.promised || b.Counter > l.promised.Counter
+}
+
+func (l *Log) receivePoll(now timing.Time, from object.NodeID, m *wire.Poll) {
+	a := answer{to: from, request: m.Header}
+	switch {
+	case m.Ballot == (wire.Ballot{}) || !l.grants(m.Ballot):
+	case !m.Fetch:
+		l.learn(now, from, m.Ballot)
+		l.promise(m.Ballot)
+		a.batch = l.disk.numbered
+		if l.disk.headDue || len(l.disk.writes) > 0 || l.disk.stored < l.tail.last() {
+			a.batch++
+		}
+	case m.Ballot == l.promised:
+		l.send(from, l.fetched(m.Anchor))
+		return
+	}
+	l.following.answers = append(l.following.answers, a)
+}
+
+// fetched returns the next entries for a candidate.
+func (l *Log) fetched(anchor wire.Position) *wire.Append {
+	if l.tail.has(anchor) {
+		return l.frame(anchor.Index, l.tail.last())
+	}
+	m := l.frame(l.tail.base.Index, l.tail.last())
+	m.Skip, m.Anchor = true, anchor
+	return m
+}
+
+// runCampaign begins, continues or gives up a try to lead.
+func (l *Log) runCampaign(now timing.Time) {
+	s := &l.succession
+	switch {
+	case !s.wanted:
+	case l.leading != nil || l.campaign != nil:
+		s.wanted = false
+	case now < s.retryAt:
+		l.wakeAt(s.retryAt)
+	default:
+		s.wanted = false
+		l.campaign = &campaign{ballot: wire.Ballot{Counter: s.known.Counter + 1, Node: l.self, Inc: l.inc}, advancedAt: now}
+	}
+	c := l.campaign
+	if c == nil {
+		return
+	}
+	if l.alivePeers() < l.promisesNeeded() || l.disk.retryAt != 0 || now > c.advancedAt+campaignLimit+timing.CarryTime(l.limits.KeepBytes)*fetching(c) {
+		l.giveUp(now)
+		return
+	}
+	if now >= c.askAt {
+		l.ask(now)
+	}
+	l.wakeAt(c.askAt)
+}
+
+// fetching returns 1 if the campaign waits for entries, which may be large, and otherwise 0.
+func fetching(c *campaign) timing.Time { return timing.Time(min(c.source, 1)) }
+
+// promisesNeeded returns how many other replicas must promise. A replica that has lost its log may have been the only witness of a commit
+// in any majority.
+func (l *Log) promisesNeeded() int {
+	if l.lost {
+		return len(l.peers)
+	}
+	return l.majority - 1
+}
+
+func (l *Log) ask(now timing.Time) {
+	c := l.campaign
+	c.askAt = now + timing.RepeatPause(timing.VoteAgainAfter, now-c.advancedAt)
+	m := &wire.Poll{Header: l.header(promiseID), Ballot: c.ballot}
+	if c.source != 0 {
+		m.Fetch, m.Anchor = true, l.anchor()
+		l.send(c.source, m)
+		return
+	}
+	for i := range l.peers {
+		if id := l.peers[i].id; c.promises>>i&1 == 0 && l.host.Peer(id).Alive {
+			l.send(id, m)
+		}
+	}
+}
+
+func (l *Log) giveUp(now timing.Time) {
+	l.succession.retryAt = now + timing.Time(l.host.Random()%uint64(longestBackoff))
+	l.resign()
+}
+
+// countPromise takes an answer to this node's poll.
+func (l *Log) countPromise(now timing.Time, from *peer, m *wire.Report) {
+	c := l.campaign
+	switch {
+	case c == nil || m.ID != promiseID:
+		return
+	case m.Promised != c.ballot:
+		if m.Promised.Counter >= c.ballot.Counter {
+			l.giveUp(now)
+		}
+		return
+	case c.source != 0:
+		return
+	}
+	promises := 0
+	for i := range l.peers {
+		if &l.peers[i] == from {
+			c.promises |= 1 << i
+		}
+		promises += int(c.promises >> i & 1)
+	}
+	if promises >= l.promisesNeeded() {
+		l.adopt(now)
+	}
+}
+
+// adopt follows the last needed promise. The logs of these replicas stand still, so their latest reports hold.
+func (l *Log) adopt(now timing.Time) {
+	c := l.campaign
+	c.goal = l.tail.position(l.tail.last())
+	for i := range l.peers {
+		p := &l.peers[i]
+		if c.promises>>i&1 == 0 {
+			continue
+		}
+		l.restarted = max(l.restarted, p.report.Restarted)
+		if p.report.Last.Compare(c.goal) > 0 {
+			c.source, c.goal = p.id, p.report.Last
+		}
+	}
+	l.promise(c.ballot)
+	c.advancedAt, c.askAt = now, now
+	if c.source == 0 {
+		l.beginLeading(now)
+	}
+}
+
+// receiveFetched takes entries of the highest log.
+func (l *Log) receiveFetched(now timing.Time, from object.NodeID, m *wire.Append) {
+	c := l.campaign
+	if c == nil || c.ballot != m.Leader || c.source != from {
+		return
+	}
+	before := l.anchor()
+	l.campaign = nil // a break must not end it
+	l.take(m)
+	l.campaign = c
+	switch anchor := l.anchor(); {
+	case l.following.matched >= c.goal.Index && l.tail.position(l.tail.last()) == c.goal:
+		l.beginLeading(now)
+	case anchor != before:
+		c.advancedAt, c.askAt = now, now
+	}
+}
