@@ -59,6 +59,9 @@ func (p *Partition) Open() error {
 	p.permission.losePermissions(en.Place.IDs)
 	p.transfers.Plan()
 	en.Record.Open()
+	if p.dispatch.ordered != nil {
+		p.dispatch.ordered.Open()
+	}
 	return nil
 }
 
@@ -75,7 +78,7 @@ func (dp *dispatcher) beginClosed(now timing.Time, r *request.Call) {
 		if !r.RefusedBy(self) {
 			r.Refusers = append(r.Refusers, self)
 		}
-		if first := dp.choose(r); first >= 0 {
+		if first := dp.choose(r); first >= 0 && first != dp.Place.Self {
 			dp.forwarder.forward(now, r, dp.Place.IDs[first])
 		} else {
 			dp.unavailable(r)

@@ -226,6 +226,9 @@ func (fw *forwarder) withdraw(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	repeatable := op.Forward.Repeatable && !r.Repeats()
 	recovered := repeatable && r.Recovers && fw.Place.NeedsPermission(r) && txn.MajorityMeets(r.WriteLevel.Level)
+	if fw.ordered != nil && r.From.Node != 0 { // the client's node has no verdict on that leader, and can repeat the write only after an answer
+		recovered = op.Forward.Repeatable && txn.MajorityMeets(r.WriteLevel.Level)
+	}
 	switch {
 	case !r.Write && r.SpanStep() == nil:
 		fw.dispatcher.BeginAgain(now, op)
@@ -295,6 +298,9 @@ func (fw *forwarder) relays(now timing.Time, r *request.Call, first int) bool {
 
 // asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
 func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
+	if fw.Place.Ring.Logs() {
+		return fw.Place.Owns(r.From.Node) // see passOn
+	}
 	at := slices.Index(fw.Place.IDs, to)
 	if at <= 0 || !r.MayRelay() {
 		return false

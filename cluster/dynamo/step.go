@@ -332,6 +332,9 @@ func (p *Partition) setTimer() {
 	if p.dispatch.txns.exist() {
 		p.dispatch.txns.Wake()
 	}
+	if p.dispatch.ordered != nil {
+		p.dispatch.ordered.Wake()
+	}
 }
 
 // Tick does what the time has come for.
@@ -346,6 +349,9 @@ func (p *Partition) Tick(now timing.Time) {
 	}
 	if p.dispatch.txns.exist() {
 		p.dispatch.txns.Tick(now)
+	}
+	if p.dispatch.ordered != nil && p.dispatch.closed == notClosed {
+		p.dispatch.ordered.Tick(now)
 	}
 	p.transfers.Tick(now)
 	p.dispatch.coord.Syncs.Tick(now)
@@ -396,6 +402,8 @@ func (p *Partition) doWorks(now timing.Time) {
 			p.permission.cannotAsk(w.Node)
 		case local.WorkTransactions:
 			p.dispatch.txns.Step(now)
+		case local.WorkOrdered:
+			p.dispatch.ordered.Step(now)
 		case local.WorkDecide:
 			p.voter.Decide(now)
 		case local.WorkAudit:

@@ -174,7 +174,7 @@ func (v *View) Near(id object.NodeID) bool {
 // IsPrimary reports whether this node is the primary of a slot, and so runs its expiry, eviction and repair. With logs that node is the
 // log's leader, which may be a stand-in while Primary is alive.
 func (v *View) IsPrimary(slot object.Slot) bool {
-	if v.LeadsLog != nil && v.Ring().Logs() {
+	if v.Ring().Logs() {
 		return v.LeadsLog(v.PartitionOf(slot))
 	}
 	return v.Primary(slot) == v.ID

@@ -42,6 +42,8 @@ type Env struct {
 	Disowned object.HLC
 	handover handover
 
+	Completeness Completeness
+
 	// The fast path touches none of the fields below, except for its counts.
 	homeUntil object.HLC // see UsesHome
 	Record    AuditRecord
@@ -90,6 +92,9 @@ func (en *Env) SetRing(r *ring.Ring) {
 
 // IsPrimary reports whether this node is the primary in its own view.
 func (en *Env) IsPrimary() bool {
+	if log := en.Completeness.log; log != nil {
+		return log.IsPrimary()
+	}
 	return en.Place.Leads() && en.PrimaryIndex() == en.Place.Self
 }
 

@@ -94,6 +94,7 @@ func (en *Env) Load() error {
 		en.SetDatabaseRow(uint8(db), r)
 	}
 	en.hooks.LoadRegister()
+	en.Completeness.load()
 	if err := en.Loaded.read(en); err != nil {
 		return err
 	}

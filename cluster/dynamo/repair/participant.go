@@ -48,6 +48,7 @@ type joinedRound struct {
 	fromStart bool       // this node has participated since the first stage
 	batch     uint64     // the batch that stores the mark
 	seal      object.HLC // see round
+	witness   local.Witness
 }
 
 // storing reports whether the round's mark is not durable yet.
@@ -88,7 +89,7 @@ func (pt *participant) perform(now timing.Time, from object.NodeID, number uint6
 		if q.stage != stageSettle && q.stage != stageSpread {
 			return roundRefused
 		}
-		g = &joinedRound{by: from, round: q.round, fromStart: q.stage == stageSettle}
+		g = &joinedRound{by: from, round: q.round, fromStart: q.stage == stageSettle, witness: pt.Completeness.Witness()}
 		pt.round, pt.OutOfSync.Recently().SinceJoined = g, nil
 	}
 	if g.question != number {
@@ -129,6 +130,9 @@ func (pt *participant) perform(now timing.Time, from object.NodeID, number uint6
 			return 0
 		}
 		pt.Journal.Trim(g.seal)
+		if g.fromStart {
+			pt.Completeness.Prove(g.witness)
+		}
 		m := pt.Mark
 		m.Drained = m.Epoch
 		if m.Used != q.mark {

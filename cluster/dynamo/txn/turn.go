@@ -271,13 +271,6 @@ func (tx *Transactions) release(op *inflight.Op) {
 	tx.ops.BeginLater(r)
 }
 
-// Divert begins a plain operation again as a transaction.
-func (tx *Transactions) Divert(now timing.Time, op *inflight.Op, why route.Reason) {
-	tx.Stats.Diverted++
-	op.Req.Reroute(why)
-	tx.dispatcher.BeginAgain(now, op)
-}
-
 // Idle reports whether no transaction has or wants a key. tx may be nil.
 func (tx *Transactions) Idle() bool {
 	return tx == nil || !tx.Waiting() && !tx.HoldsKeys() && tx.queue.Wanted.Len() == 0
