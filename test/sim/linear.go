@@ -242,6 +242,7 @@ func (l *linear) fits(m *model, s *seen) bool {
 func (r *record) noteStored(w *world, stamp object.Stamp) {
 	if run := r.evaluationOf(stamp); !slices.Contains(r.runs, run) {
 		r.runs = append(r.runs, run)
+		w.logs.checkCommitted(r, stamp)
 		r.checkOnce(w)
 	}
 }

@@ -81,7 +81,7 @@ func (w *world) send(from *node, e local.Envelope) {
 		loss = 0.3
 	}
 	loss = max(loss, w.link(from, to).loss)
-	if kind == wire.KindWrite {
+	if carriesRows(e.Message) {
 		loss = max(loss, w.link(from, to).sheds)
 	}
 	draw, again := w.network.Float64(), w.network.Float64()
@@ -94,7 +94,7 @@ func (w *world) send(from *node, e local.Envelope) {
 		}
 		return
 	}
-	if l := w.link(from, to); l.holds && kind == wire.KindWrite && w.phase == chaos {
+	if l := w.link(from, to); l.holds && carriesRows(e.Message) && w.phase == chaos {
 		l.held = append(l.held, p)
 		l.flying++
 		return
@@ -177,6 +177,10 @@ func (w *world) deliver(p parcel) {
 // hand gives the parcel's message to the receiver.
 func (p *parcel) hand(m wire.Message) {
 	w, head := p.to.w, m.Head()
+	if wire.IsOfLog(m) {
+		p.to.receiveForLog(p.from, m)
+		return
+	}
 	if handled := p.to.multiReads.receive(p.from, m) || p.to.receiveSteps(p.from, m); handled {
 		return
 	}
@@ -249,6 +253,8 @@ func describe(m wire.Message, to *node) string {
 		text += fmt.Sprintf(" %x sync %t decisive %t kept %v", m.Version, m.Sync, m.Decisive, m.Kept) + describeEntries(m.Entries)
 	case *wire.Accepted:
 		text += fmt.Sprintf(" %v promised %x number %x stored %t", m.Status, m.Promised, m.Number, m.Stored)
+	case *wire.Append, *wire.Poll, *wire.Report:
+		text += describeForLog(m)
 	case *wire.Ring:
 		text += describeRing(m.Body)
 	case *wire.Compared:

@@ -72,6 +72,10 @@ const (
 	checkStrict
 	checkUnharmed
 	checkDeferred
+	checkPosition // the checks from here on need logs
+	checkFollows
+	checkTail
+	checkSettled
 	checks = iota
 )
 
@@ -81,6 +85,7 @@ var checkNames = [checks]string{
 	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals", "I40 backup",
 	"I60 document", "I61 filter", "I64 type", "I65 command", "I66 forward", "I67 pipeline",
 	"I80 fed", "I81 phantom", "I82 sequence", "I83 early", "I84 drained", "I10 strict", "I68 hiccup", "I86 deferred",
+	"I90 position", "I91 commit", "I93 tail", "I95 settled",
 }
 
 // The effects of features that no other total shows.
@@ -106,6 +111,8 @@ const (
 	hiccups
 	snapshots
 	settledRows
+	logBallots
+	eagerEntries
 	effects
 )
 
@@ -115,6 +122,7 @@ var effectNames = [effects]string{
 	"shared stages over several slots",
 	"answers of the fast path",
 	"repeated events", "events lost with a majority of outboxes", "peers judged late", "hiccups", "snapshots", "deferred rows settled",
+	"ballots of logs", "eager entries",
 }
 
 type verbTotals struct {
@@ -127,7 +135,7 @@ type Totals struct {
 	Runs     uint64
 	Profiles [4]uint64
 	Verbs    [verbs]verbTotals
-	Messages [wire.KindMultiStepReply + 1]uint64 // by kind
+	Messages [wire.KindReport + 1]uint64 // by kind
 	Lost     uint64
 	Faults   [faultSick]uint64 // the later faults count as effects
 	Crashes  uint64
