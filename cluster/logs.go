@@ -29,6 +29,9 @@ type logSet struct {
 	all   []*logDriver
 	of    []*logDriver  // by partition; nil for a partition without a log here
 	wake  chan struct{} // capacity 1: a log is due
+
+	visitor visitor
+	sender  logWorker
 }
 
 // logDriver carries out what one log asks for. It is the log's replog.Host.
@@ -39,6 +42,10 @@ type logDriver struct {
 	mu    sync.Mutex // held from Ready until its writes are stored and its messages are sent
 	due   atomic.Bool
 	timer atomic.Int64 // replog.Ready.Timer
+
+	waiter  logWorker
+	awaited []logBatch    // the waiter's memory
+	durable atomic.Uint64 // the latest durable batch
 
 	diskMu   sync.Mutex
 	unsynced []logBatch    // that the waiter has yet to take
@@ -56,9 +63,12 @@ func (s *logSet) open(n *Node, o *Options) {
 	if !o.Ring.Logs() {
 		return
 	}
+	s.visitor.node, s.visitor.reading = n, make(chan struct{}, o.Sizes.ReadAheads)
+	s.sender.work = s.send
 	s.of = make([]*logDriver, len(n.partitions))
 	for _, g := range replog.GroupsOf(o.Ring, n.id) {
 		d := &logDriver{set: s, stored: make(chan struct{}, 1)}
+		d.waiter.work = d.awaitDisk
 		var damage error
 		d.log, damage = replog.Open(replog.Options{
 			Group: g, Self: n.id, Inc: n.view.Inc, Epoch: o.Ring.Epoch(), Host: d, AcceptDataLoss: o.AcceptDataLoss,
@@ -102,36 +112,37 @@ func (s *logSet) start(ctx context.Context) {
 	if len(s.all) == 0 {
 		return
 	}
-	s.node.done.Go(func() { s.send(ctx) })
+	s.node.done.Go(func() { s.visitor.serve(ctx, &s.sender) })
 	for _, d := range s.all {
-		s.node.done.Go(func() { d.awaitDisk(ctx) })
+		s.node.done.Go(func() { s.visitor.serve(ctx, &d.waiter) })
 	}
 }
 
-func (s *logSet) send(ctx context.Context) {
-	var scratch visitScratch
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.wake:
-		}
-		runtime.Gosched() // the other connections that are ready join the frame
-		s.runDue(&scratch)
+// send is the work of the sender.
+func (s *logSet) send(ctx context.Context, t *tour) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-s.wake:
 	}
+	runtime.Gosched() // the other connections that are ready join the frame
+	s.runDue(t)
+	return true
 }
 
-func (s *logSet) runDue(scratch *visitScratch) {
+func (s *logSet) runDue(t *tour) {
 	for _, d := range s.all {
 		if d.due.Load() {
-			d.run(scratch)
+			d.run(t)
 		}
 	}
 }
 
-// tick wakes the logs whose timers are due.
-func (s *logSet) tick(now timing.Time) {
+// tick wakes the logs whose timers are due, and relieves the workers that are in a slow visit.
+func (s *logSet) tick(ctx context.Context, now timing.Time) {
+	s.visitor.watch(ctx, &s.sender, now)
 	for _, d := range s.all {
+		s.visitor.watch(ctx, &d.waiter, now)
 		if at := timing.Time(d.timer.Load()); at <= now {
 			d.Wake()
 		} else {
@@ -140,13 +151,13 @@ func (s *logSet) tick(now timing.Time) {
 	}
 }
 
-// receive hands the logs their messages, and returns the other messages, in place.
-func (s *logSet) receive(from object.NodeID, ms []wire.Message) []wire.Message {
+// receive hands the logs their messages, and returns the other messages, in place. If due is set, the caller must call runDue.
+func (s *logSet) receive(from object.NodeID, ms []wire.Message) (others []wire.Message, due bool) {
 	if len(s.all) == 0 {
-		return ms
+		return ms, false
 	}
 	var at instant
-	others := ms[:0]
+	others = ms[:0]
 	for _, m := range ms {
 		number := int(m.Head().Partition)
 		if !wire.IsOfLog(m) {
@@ -161,10 +172,11 @@ func (s *logSet) receive(from object.NodeID, ms []wire.Message) []wire.Message {
 			s.of[number].due.Store(true)
 		}
 	}
-	if at.present != 0 {
-		s.runDue(new(visitScratch))
+	if at.present != 0 && s.node.busy.Self() { // the store may keep a batch waiting, and the link must go on
+		poke(s.wake)
+		return others, false
 	}
-	return others
+	return others, at.present != 0
 }
 
 // observe takes in the clock of a message, and reports whether the message counts. A durable ceiling is then above its stamps.
@@ -180,19 +192,12 @@ func (s *logSet) observe(from object.NodeID, m wire.Message, at instant) bool {
 	return err == nil
 }
 
-// visitScratch is the memory of one goroutine's runs.
-type visitScratch struct {
-	partitions []ring.Partition
-	batches    []stored
-}
-
-// run carries out all that the log asks for. It never waits for a sync.
-func (d *logDriver) run(scratch *visitScratch) {
+// run carries out all that the log asks for, and leaves the visits to a tour. It never waits for a sync.
+func (d *logDriver) run(t *tour) {
 	n := d.set.node
 	d.mu.Lock()
 	d.due.Store(false)
 	now := n.Time()
-	visits := scratch.partitions[:0]
 	for more := true; more; {
 		r := d.log.Ready(now)
 		if more = len(r.Writes) > 0; more {
@@ -201,17 +206,20 @@ func (d *logDriver) run(scratch *visitScratch) {
 		for _, e := range r.Messages {
 			n.links.Send(e.To, e.Message)
 		}
-		visits = append(visits, r.Visit...)
+		t.partitions = append(t.partitions, r.Visit...)
 		d.timer.Store(int64(r.Timer))
 	}
 	d.mu.Unlock()
 	n.ticker.Need(timing.Time(d.timer.Load()))
-	scratch.partitions = visits
-	d.visit(now, scratch)
 }
 
 func (d *logDriver) store(now timing.Time, r *replog.Ready) {
 	n := d.set.node
+	if took := workOfWrites(r.Writes).Time(); took > 0 { // all operations of the log wait for it
+		large := n.busy.Grow(nil, &d.durable, took)
+		large.Commit = took
+		defer n.busy.End(large, r.Batch)
+	}
 	commit, err := n.store.Apply(r.Writes)
 	if err != nil {
 		commit, err = n.store.ApplyFreeing(r.Writes)
@@ -230,52 +238,28 @@ func (d *logDriver) store(now timing.Time, r *replog.Ready) {
 	poke(d.stored)
 }
 
-// awaitDisk tells the log which of its batches are durable.
-func (d *logDriver) awaitDisk(ctx context.Context) {
-	var scratch visitScratch
-	var batches []logBatch
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-d.stored:
-		}
-		runtime.Gosched() // the batches of the other logs join the write
-		d.diskMu.Lock()
-		batches, d.unsynced = d.unsynced, batches[:0]
-		d.diskMu.Unlock()
-		for _, b := range batches {
-			if err := b.commit.Wait(); err != nil { // the node stops
-				d.set.node.log.Error("what was written is not durable", "error", fmt.Errorf("log: %w", err))
-				return
-			}
-			d.log.Durable(b.number)
-		}
-		clear(batches)
-		d.run(&scratch)
+// awaitDisk is the work of the waiter. It tells the log which of its batches are durable.
+func (d *logDriver) awaitDisk(ctx context.Context, t *tour) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-d.stored:
 	}
-}
-
-// visit lets the partitions take their news. A partition that is locked, or that may run a script, gets a goroutine of its own.
-func (d *logDriver) visit(now timing.Time, scratch *visitScratch) {
-	n, batches := d.set.node, scratch.batches[:0]
-	for _, number := range scratch.partitions {
-		p := &n.partitions[number]
-		if p.mu.TryLock() {
-			quick := !p.core.FollowRunsScript()
-			if quick {
-				batches = p.stepLocked(now, batches, p.core.Follow)
-			}
-			p.mu.Unlock()
-			if quick {
-				continue
-			}
+	runtime.Gosched() // the batches of the other logs join the write
+	d.diskMu.Lock()
+	d.awaited, d.unsynced = d.unsynced, d.awaited[:0]
+	d.diskMu.Unlock()
+	for _, b := range d.awaited {
+		if err := b.commit.Wait(); err != nil { // the node stops
+			d.set.node.log.Error("what was written is not durable", "error", fmt.Errorf("log: %w", err))
+			return false
 		}
-		p.whenFree(&p.following, func() []stored { return p.stepLocked(n.Time(), nil, p.core.Follow) })
+		d.log.Durable(b.number)
+		d.durable.Store(b.number)
 	}
-	n.commitWaiters.hand(batches)
-	clear(batches)
-	scratch.batches = batches
+	clear(d.awaited)
+	d.run(t)
+	return true
 }
 
 // Now implements replog.Host.

@@ -22,7 +22,15 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 	if !p.meter.on {
 		return p.node.store.Apply(ws)
 	}
-	var w timing.Work
+	w := workOfWrites(ws)
+	p.workedLocked(w)
+	if p.meter.large != nil {
+		p.meter.large.Commit += w.Time()
+	}
+	return p.node.store.Apply(ws)
+}
+
+func workOfWrites(ws []object.Write) (w timing.Work) {
 	for i := range ws {
 		if object.IsBundle(ws[i]) {
 			rows, _ := object.BundleSize(ws[i].Row)
@@ -32,11 +40,7 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 		}
 		w.Bytes += len(ws[i].Row)
 	}
-	p.workedLocked(w)
-	if p.meter.large != nil {
-		p.meter.large.Commit += w.Time()
-	}
-	return p.node.store.Apply(ws)
+	return w
 }
 
 // meteredLocked returns fn, which also counts the rows of a scan.

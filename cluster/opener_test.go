@@ -29,12 +29,7 @@ func (s *coldDatabases) Get(dst, key []byte) ([]byte, error) {
 }
 
 func (c *testCluster) restartWith(i int, store Store) *Node {
-	c.Down[i].Store(true)
-	c.nodes[i].Close()
-	c.nodes[i] = c.newNode(i, withTier, func(o *Options) { o.Store, o.Inc = store, 1000 })
-	c.Attach(i, c.nodes[i].Receive)
-	c.Down[i].Store(false)
-	return c.nodes[i]
+	return c.restart(i, withTier, func(o *Options) { o.Store = store })
 }
 
 func openPartitionsOf(n *Node) (open int) {

@@ -31,8 +31,10 @@ func (p *Partition) Follow(now timing.Time) {
 	}
 }
 
-// FollowRunsScript reports whether the next Follow may evaluate a script, which can take seconds. It is no step.
-func (p *Partition) FollowRunsScript() bool { return p.dispatch.ordered.ScriptWaits() }
+// RetriesMerges reports whether the next Tick may try an entry again whose rows were unreachable, which can take seconds. It is no step.
+func (p *Partition) RetriesMerges() bool {
+	return p.dispatch.ordered != nil && p.dispatch.ordered.Retries()
+}
 
 // beginWithLogs begins a request that concerns the log. It returns false if the request takes the Dynamo path, or only has to reach a replica.
 func (dp *dispatcher) beginWithLogs(now timing.Time, r *request.Call, reads *object.ReadSet) (begun bool) {

@@ -228,10 +228,8 @@ func (o *Role) Leads() bool {
 	return o.view.Ballot != wire.Ballot{} || o.Port.View().Ballot != wire.Ballot{}
 }
 
-// ScriptWaits reports whether the next step may evaluate an open operation.
-func (o *Role) ScriptWaits() bool {
-	return slices.ContainsFunc(o.turns, func(t *turn) bool { return t.stage <= queued && t.op.Reads.Open })
-}
+// Retries reports whether a later Tick will merge entries.
+func (o *Role) Retries() bool { return o.retryAt != 0 }
 
 // Tick does what the time has come for.
 func (o *Role) Tick(now timing.Time) {

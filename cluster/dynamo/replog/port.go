@@ -84,6 +84,13 @@ func (p *Port) Take(dst []News) ([]News, View) {
 	return dst, p.view()
 }
 
+// Peek appends the news that Take would return.
+func (p *Port) Peek(dst []News) []News {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	return append(dst, p.news...)
+}
+
 // keptNews limits the memory of an idle port.
 const keptNews = 16
 
