@@ -188,7 +188,7 @@ func (dp *dispatcher) runWrite(now timing.Time, r *request.Call, reads *object.R
 // runAsOwner starts a request at this node, although another node would be chosen.
 func (dp *dispatcher) runAsOwner(now timing.Time, r *request.Call) {
 	reads := r.Reads()
-	if dp.ordered != nil && ordered.Needs(dp.Env, r) {
+	if dp.ordered != nil && ordered.Needs(dp.Env, r, &reads) {
 		dp.takeOver(now, r, &reads)
 	} else if r.AtPrimary() {
 		dp.runPrimary(now, r, &reads)

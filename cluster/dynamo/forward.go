@@ -299,7 +299,8 @@ func (fw *forwarder) relays(now timing.Time, r *request.Call, first int) bool {
 // asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
 func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
 	if fw.Place.Ring.Logs() {
-		return fw.Place.Owns(r.From.Node) // see passOn
+		declines := fw.ordered != nil && fw.ordered.Port.HasHighestBallot()
+		return declines || fw.Place.Owns(r.From.Node) // see passOn and declined
 	}
 	at := slices.Index(fw.Place.IDs, to)
 	if at <= 0 || !r.MayRelay() {

@@ -39,7 +39,7 @@ func (p *Partition) RetriesMerges() bool {
 // beginWithLogs begins a request that concerns the log. It returns false if the request takes the Dynamo path, or only has to reach a replica.
 func (dp *dispatcher) beginWithLogs(now timing.Time, r *request.Call, reads *object.ReadSet) (begun bool) {
 	switch {
-	case !ordered.Needs(dp.Env, r):
+	case !ordered.Needs(dp.Env, r, reads):
 		r.Reroute(route.Unlocked)
 		return r.Write && dp.ordered != nil && dp.beginWeakWrite(now, r, reads)
 	case dp.ordered == nil:
@@ -52,12 +52,18 @@ func (dp *dispatcher) beginWithLogs(now timing.Time, r *request.Call, reads *obj
 		return true
 	}
 	r.Reroute(route.Locked)
-	if to := dp.leaderFor(r); to == dp.Opts.ID || to == r.From.Node { // the sender has declined to lead
+	if to := dp.leaderFor(r); to == dp.Opts.ID || declined(r, to) {
 		dp.takeOver(now, r, reads)
 	} else {
 		dp.passOn(now, r, to)
 	}
 	return true
+}
+
+// declined reports whether the supposed leader has sent a request here, although it knows of its own ballot or of a higher one. A request
+// without Relay may only be older than that ballot. A request that has lost a ballot here deposes nobody, or two nodes would take turns for ever.
+func declined(r *request.Call, leader object.NodeID) bool {
+	return r.From.Node == leader && r.From.Relay && !r.Displaced
 }
 
 // leaderFor returns the replica to which a request goes that needs the leader.

@@ -17,10 +17,11 @@ func levelOf(r *request.Call) quorum.Choice {
 	return r.ReadLevel
 }
 
-// Needs reports whether a request can run only on the log: its level is a majority, or an earlier try may be an entry.
-func Needs(en *local.Env, r *request.Call) bool {
-	level := levelOf(r)
-	return !level.Sloppy && level.Level.ReadsMajority(len(en.Place.IDs), en.Place.Ring) || r.From.Register || r.Repeat != nil
+// Needs reports whether a request can run only on the log: it writes or reads at a majority, or an earlier try may be an entry.
+func Needs(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
+	majority := func(c quorum.Choice) bool { return !c.Sloppy && c.Level.ReadsMajority(len(en.Place.IDs), en.Place.Ring) }
+	asks := majority(levelOf(r)) || !reads.Blind && majority(r.ReadLevel)
+	return asks || r.From.Register || r.Repeat != nil
 }
 
 // SuitsWeak reports whether the log can serve a weak write as well as the Dynamo path can. A leader may be in another datacenter, and a log has
@@ -55,7 +56,7 @@ func (o *Role) isEager(r *request.Call, reads *object.ReadSet) bool {
 	own := func(l quorum.Level) bool {
 		return l == quorum.One || l == quorum.Any || l == quorum.LocalOne && o.Place.Ring.OneDatacenter()
 	}
-	return r.Write && own(r.WriteLevel.Level) && (reads.Blind || own(r.ReadLevel.Level)) && !Needs(o.Env, r)
+	return r.Write && own(r.WriteLevel.Level) && (reads.Blind || own(r.ReadLevel.Level)) && !Needs(o.Env, r, reads)
 }
 
 // counted returns the level by which the replicas of an operation are counted. It has no fallbacks, and is at least a majority.

@@ -184,6 +184,9 @@ func (o *Role) endBallot() {
 
 // leave lets an operation that has stored nothing begin again, in a step of its own.
 func (t *turn) leave() {
+	if t.stage == queued || t.stage == gathering { // its keys are free
+		t.role.kick()
+	}
 	if t.stage != leaving && t.op != nil {
 		t.op.Phase = inflight.Queued
 		t.role.Agenda.Add(local.Work{Kind: local.WorkSwitch, Op: t.op.ID})

@@ -69,6 +69,13 @@ func (p *Port) Route(refused func(object.NodeID) bool) object.NodeID {
 // IsPrimary reports whether this node leads, or would if an operation came.
 func (p *Port) IsPrimary() bool { return p.Route(noneRefused) == p.log.self }
 
+// HasHighestBallot reports whether the other replicas take this node for the leader, as far as it knows.
+func (p *Port) HasHighestBallot() bool {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	return p.log.leader() == p.log.self
+}
+
 func (l *Log) route(now timing.Time, refused func(object.NodeID) bool) object.NodeID {
 	s, leader := &l.succession, l.leader()
 	fits := func(id object.NodeID) bool { return l.fit(now, id) && !l.host.Peer(id).Overdue && !refused(id) }
@@ -146,6 +153,9 @@ func (l *Log) checkPeers(now timing.Time) {
 		return
 	}
 	leader := l.leader()
+	if f := &l.following; f.matched == 0 && l.host.Peer(l.promised.Node).Alive {
+		f.due = true // a candidate that has given up may not know of this promise
+	}
 	vacant := leader == l.self || !l.fit(now, leader)
 	if l.lost && alive == len(l.peers) || vacant && l.route(now, noneRefused) == l.self {
 		l.succession.wanted = l.succession.wanted || l.campaign == nil
