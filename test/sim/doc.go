@@ -341,6 +341,7 @@
 //	                no writer resets a counter without a read
 //	I90 position    a position in a log names one entry, and one entry before it
 //	I91 commit      a write at a majority level has an entry, and no store gets its rows before a majority has stored that entry
+//	I92 trim        an entry leaves a tail only when a majority has its rows
 //	I93 tail        no tail is larger than its limit
 //	I94 complete    without faults, no partition becomes incomplete
 //	I95 settled     after the faults, rounds make every partition complete, every tail gets empty, and the usual primaries lead

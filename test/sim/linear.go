@@ -9,9 +9,14 @@ import (
 
 // promisesOrder reports whether I10 holds for a key. Where every node sees every other all the time, each key has one primary, which runs
 // one operation after the other. Under other faults, the key needs writes at QUORUM and a real node's recovery.
+//
+// With logs, writes at QUORUM are enough. So a SET that has timed out never appears beneath a change that has not seen it.
 func (w *world) promisesOrder(key int) bool {
 	k := &w.plan.keys[key]
 	recovered := k.receipts && k.class == classText && !w.keys[key].lax && !w.plan.has(featureLazy)
+	if w.ring.Logs() && !w.keys[key].lax && !w.plan.has(featureLazy) && !k.expire {
+		return true
+	}
 	onePrimary := w.plan.profile != ProfileChaos && !(w.plan.judgesLate() && slices.ContainsFunc(w.keys[key].touched, storedUnacknowledged))
 	return onePrimary || k.class == classStrict || recovered
 }
@@ -39,6 +44,9 @@ func (w *world) checkLinear(key int) {
 	l := linear{class: w.plan.keys[key].class, shape: w.plan.keys[key].shape, padded: w.plan.padded, seen: map[searched]bool{}}
 	for _, t := range w.keys[key].touched {
 		if t.rec.outcome == refused || t.rec.outcome != succeeded && (!t.rec.write || len(t.rec.evaluations) == 0) {
+			continue
+		}
+		if w.ring.Logs() && !t.rec.write && w.readNeed(t.rec, key) < w.majority(key) { // only writes make a key lax
 			continue
 		}
 		e := entry{touch: t, from: t.rec.invoked, to: t.rec.finished, known: t.rec.outcome == succeeded}

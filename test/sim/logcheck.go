@@ -13,6 +13,7 @@ import (
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 // logChecks follows the entries of all logs, by the batches that the nodes store.
@@ -76,7 +77,11 @@ func (c *logChecks) stored(d *logDriver, r *replog.Ready) {
 		h.healer, h.healing = d, r.Batch
 	}
 	for _, wr := range r.Writes {
-		if len(wr.Key) == logHeadLen || wr.Row == nil {
+		if wr.Row == nil {
+			continue
+		}
+		if len(wr.Key) == logHeadLen {
+			c.checkTrim(d, wr.Row)
 			continue
 		}
 		s, err := wire.DecodeSegment(bytes.Clone(wr.Row[1 : len(wr.Row)-checksumLen]))
@@ -155,6 +160,39 @@ func (c *logChecks) checkCommitted(rec *record, stamp object.Stamp) {
 		w.fail("I91 commit", key, "entry %s is eager: %v", describePosition(e.at), rec)
 	case !e.Eager && bits.OnesCount64(e.holders) < e.majority:
 		w.fail("I91 commit", key, "a row is stored while only the nodes %b have entry %s: %v", e.holders, describePosition(e.at), rec)
+	}
+}
+
+// checkTrim is I92: when an entry first leaves a tail, a majority has its rows. It looks at some rows of the latest such entries.
+func (c *logChecks) checkTrim(d *logDriver, head []byte) {
+	const positionLen, mostRows = 32, 4
+	w, h := c.w, c.of(d)
+	r := codec.NewReader(head[len(head)-checksumLen-positionLen:], object.ErrCorrupt)
+	base, from := wire.ReadPosition(&r), h.trimmed
+	h.trimmed = max(from, base.Index)
+	mayHaveLost := func(id object.NodeID) bool { return !w.nodeOf(id).up || w.nodeOf(id).life > 1 }
+	if w.plan.has(featureLazy) && slices.ContainsFunc(d.group.Members, mayHaveLost) {
+		return
+	}
+	left := mostRows
+	for e := h.entries[base]; e != nil && e.at.Index > from && left > 0; e = h.entries[e.after] {
+		if e.content == nil || len(e.content.Rows) == 0 {
+			continue
+		}
+		left--
+		row := &e.content.Rows[int(e.at.Index)%len(e.content.Rows)]
+		key, holders := w.keyNamed(row.Ref.Name), 0
+		if key < 0 { // the row of a database
+			continue
+		}
+		for _, id := range d.group.Members {
+			holders += int(b2u(w.nodeOf(id).holds(key, &object.RowKey{Sub: row.Sub}, row.Bytes)))
+		}
+		w.totals.Checks[checkTrimmed]++
+		if holders < e.majority {
+			w.fail("I92 trim", key, "node %d drops entry %s, and %d replicas have%s:\n%s",
+				d.node.index, describePosition(e.at), holders, describeRows([]wire.Row{*row}), w.replicas(key))
+		}
 	}
 }
 

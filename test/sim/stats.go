@@ -74,6 +74,7 @@ const (
 	checkDeferred
 	checkPosition // the checks from here on need logs
 	checkFollows
+	checkTrimmed
 	checkTail
 	checkSettled
 	checks = iota
@@ -85,7 +86,7 @@ var checkNames = [checks]string{
 	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals", "I40 backup",
 	"I60 document", "I61 filter", "I64 type", "I65 command", "I66 forward", "I67 pipeline",
 	"I80 fed", "I81 phantom", "I82 sequence", "I83 early", "I84 drained", "I10 strict", "I68 hiccup", "I86 deferred",
-	"I90 position", "I91 commit", "I93 tail", "I95 settled",
+	"I90 position", "I91 commit", "I92 trim", "I93 tail", "I95 settled",
 }
 
 // The effects of features that no other total shows.
