@@ -30,6 +30,8 @@ type logSet struct {
 	of    []*logDriver  // by partition; nil for a partition without a log here
 	wake  chan struct{} // capacity 1: a log is due
 
+	following []atomic.Bool // by partition: a separate goroutine waits for its mutex, to take the news of the log
+
 	visitor visitor
 	sender  logWorker
 }
@@ -66,6 +68,7 @@ func (s *logSet) open(n *Node, o *Options) {
 	s.visitor.node, s.visitor.reading = n, make(chan struct{}, o.Sizes.ReadAheads)
 	s.sender.work = s.send
 	s.of = make([]*logDriver, len(n.partitions))
+	s.following = make([]atomic.Bool, len(n.partitions))
 	for _, g := range replog.GroupsOf(o.Ring, n.id) {
 		d := &logDriver{set: s, stored: make(chan struct{}, 1)}
 		d.waiter.work = d.awaitDisk

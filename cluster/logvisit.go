@@ -101,7 +101,7 @@ func (v *visitor) visit(p *partition, cold bool, batches []stored) []stored {
 		}
 	}
 	if !p.mu.TryLock() {
-		p.whenFree(&p.following, func() []stored { return p.stepLocked(n.Time(), nil, p.core.Follow) })
+		p.whenFree(&n.logs.following[p.number], func() []stored { return p.stepLocked(n.Time(), nil, p.core.Follow) })
 		return batches
 	}
 	defer p.mu.Unlock()

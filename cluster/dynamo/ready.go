@@ -97,8 +97,8 @@ func (p *Partition) Release() {
 	if w := p.en.Out.Undo.Receipted; w != nil {
 		p.en.KeepReceipt(w)
 	}
-	if merged := p.en.Out.Undo.Merged; merged != nil {
-		merged.Stored()
+	if p.en.Out.Undo.Merged {
+		p.dispatch.ordered.Stored()
 	}
 	m := p.mem
 	local.Empty(&m.ready.Events)
@@ -126,7 +126,7 @@ func (p *Partition) MayUseReserve() bool { return p.en.MayUseReserve() }
 // Refused takes back what the step did because the store refused its writes: nothing was stored. Another owner runs the step's
 // operation if it can. The exception is an err that wraps object.ErrMayBeStored.
 func (p *Partition) Refused(err error) {
-	if u := &p.en.Out.Undo; u.Decided == nil && u.Merged == nil { // a decided write has happened, whatever this store says
+	if u := &p.en.Out.Undo; u.Decided == nil && !u.Merged { // a decided write has happened, whatever this store says
 		local.Empty(&p.en.Out.Ready.Stored)
 	}
 	if !p.en.Out.Step.Batch {
@@ -142,8 +142,8 @@ func (p *Partition) Refused(err error) {
 		undo.Result.Done = false
 	}
 	switch {
-	case undo.Merged != nil:
-		undo.Merged = nil
+	case undo.Merged:
+		undo.Merged = false
 		p.dispatch.ordered.Refused()
 	case undo.Audit: // the record is as before, and the next pass or sweep repeats the work
 		p.en.Audits.Failures++

@@ -6,13 +6,13 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-// Completeness records whether a partition's rows are those of its log: see docs/design/log.md#complete-partitions. It does nothing in a
-// partition without a log. A missing row stands for a partition that has been complete since the log began:
+// Completeness records whether a partition's rows are those of its log: see docs/design/log.md#complete-partitions. It is nil in a
+// partition without a log, and its methods then do nothing. A missing row stands for a partition that has been complete since the log began:
 //
 //	'm' 't' 0xfe | first slot u16 -> format | stray u8 | since hlc u64 | crc32c
 type Completeness struct {
 	en  *Env
-	log Log // nil: none
+	log Log
 
 	// Merging says that the rows which are stored now come from the log.
 	Merging bool
@@ -34,7 +34,7 @@ type Log interface {
 const completenessLen = 1 + 1 + 8 + 4
 
 // UseLog gives the partition a log. Call it before Load.
-func (en *Env) UseLog(l Log) { en.Completeness = Completeness{en: en, log: l} }
+func (en *Env) UseLog(l Log) { en.Completeness = &Completeness{en: en, log: l} }
 
 func (c *Completeness) key() []byte {
 	return binary.BigEndian.AppendUint16([]byte{object.SpaceState, object.StateRegister, 0xfe}, uint16(c.en.Place.FirstSlot))
@@ -42,7 +42,7 @@ func (c *Completeness) key() []byte {
 
 // Rows returns the stored record, made from memory.
 func (c *Completeness) Rows() []object.Write {
-	if c.log == nil {
+	if c == nil {
 		return nil
 	}
 	row := []byte{object.RowFormat, 0}
@@ -54,7 +54,7 @@ func (c *Completeness) Rows() []object.Write {
 
 // load reads the record. An unreadable record counts as stray rows.
 func (c *Completeness) load() {
-	if c.log == nil {
+	if c == nil {
 		return
 	}
 	row, err := c.en.Host.Get(nil, c.key())
@@ -71,7 +71,7 @@ func (c *Completeness) load() {
 
 // announce passes the record on. Rounds cannot find all differences of an unaudited partition, so that partition is incomplete too.
 func (c *Completeness) announce() {
-	if c.log != nil {
+	if c != nil {
 		c.log.SetComplete(c.HasStrays(), c.since)
 	}
 }
@@ -81,19 +81,19 @@ func (c *Completeness) HasStrays() bool { return c.stray || !c.en.Record.Audited
 
 // Incomplete reports whether the partition has a log, and needs a round to be complete.
 func (c *Completeness) Incomplete() bool {
-	return c.log != nil && (c.HasStrays() || c.since != c.log.Breaks())
+	return c != nil && (c.HasStrays() || c.since != c.log.Breaks())
 }
 
 // NoteRow is called when the batch changes a replicated row.
 func (c *Completeness) NoteRow() {
-	if c.log != nil && !c.Merging {
+	if c != nil && !c.Merging {
 		c.MarkStray()
 	}
 }
 
 // MarkStray makes the partition incomplete, with this step's batch.
 func (c *Completeness) MarkStray() {
-	if c.log == nil {
+	if c == nil {
 		return
 	}
 	c.strays++
@@ -116,7 +116,7 @@ type Witness struct {
 
 // Witness returns the argument for Prove.
 func (c *Completeness) Witness() Witness {
-	if c.log == nil {
+	if c == nil {
 		return Witness{}
 	}
 	return Witness{strays: c.strays, breaks: c.log.Breaks()}

@@ -42,7 +42,7 @@ type Env struct {
 	Disowned object.HLC
 	handover handover
 
-	Completeness Completeness
+	Completeness *Completeness // nil without a log
 
 	// The fast path touches none of the fields below, except for its counts.
 	homeUntil object.HLC // see UsesHome
@@ -92,8 +92,8 @@ func (en *Env) SetRing(r *ring.Ring) {
 
 // IsPrimary reports whether this node is the primary in its own view.
 func (en *Env) IsPrimary() bool {
-	if log := en.Completeness.log; log != nil {
-		return log.IsPrimary()
+	if c := en.Completeness; c != nil {
+		return c.log.IsPrimary()
 	}
 	return en.Place.Leads() && en.PrimaryIndex() == en.Place.Self
 }

@@ -37,7 +37,7 @@ func (o *Role) merge(now timing.Time, n *replog.News) {
 		o.Out.Event(local.Event{Kind: local.EventCorrupt, Err: err})
 		o.Refused()
 	case o.Out.Step.Batch:
-		o.Out.Undo.Merged = o
+		o.Out.Undo.Merged = true
 	default:
 		o.Stored()
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/hint"
+	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -24,12 +25,9 @@ type participant struct {
 
 // Sources are the places beside the stored rows in which a node may keep old rows. A round waits until they have none.
 type Sources struct {
-	Operations interface {
-		// EndedUpTo reports whether all operations up to an id have ended.
-		EndedUpTo(id uint64) bool
-	}
-	Hints    *hint.Store
-	Register interface {
+	Operations *inflight.Table
+	Hints      *hint.Store
+	Register   interface {
 		// HoldsUpTo reports whether there is an entry with a stamp up to a reading, and Hurry asks the leader to drop such entries.
 		HoldsUpTo(object.HLC) bool
 		Hurry(timing.Time)
