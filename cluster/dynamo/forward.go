@@ -40,7 +40,7 @@ func (fw *forwarder) forwardTo(now timing.Time, op *inflight.Op, to object.NodeI
 	op.Forward.NoteNode(to, fw.Place.Ring.Epoch())
 	m := &wire.Forward{Header: fw.Out.Header(op.ID, op.Budget(now))}
 	describeRequest(m, r)
-	m.Relay = fw.asksRelay(r, to)
+	m.Relay, m.Declined = fw.asksRelay(r, to), fw.ordered != nil && fw.ordered.Port.HasHighestBallot()
 	if r.Write {
 		limitAt := now + setLimit(r, m, fw.Env)
 		op.Forward.NoteWrite(m, now, limitAt)
@@ -106,6 +106,7 @@ func forwardedCall(from object.NodeID, m *wire.Forward, op request.Op) *request.
 	r := request.CallOf(new(request.Request))
 	describeForwarded(r.Request, m, op)
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
+	r.From.Declined = m.Declined
 	return r
 }
 
@@ -299,8 +300,7 @@ func (fw *forwarder) relays(now timing.Time, r *request.Call, first int) bool {
 // asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
 func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
 	if fw.Place.Ring.Logs() {
-		declines := fw.ordered != nil && fw.ordered.Port.HasHighestBallot()
-		return declines || fw.Place.Owns(r.From.Node) // see passOn and declined
+		return fw.Place.Owns(r.From.Node) // see passOn
 	}
 	at := slices.Index(fw.Place.IDs, to)
 	if at <= 0 || !r.MayRelay() {

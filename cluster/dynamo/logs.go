@@ -60,10 +60,10 @@ func (dp *dispatcher) beginWithLogs(now timing.Time, r *request.Call, reads *obj
 	return true
 }
 
-// declined reports whether the supposed leader has sent a request here, although it knows of its own ballot or of a higher one. A request
-// without Relay may only be older than that ballot. A request that has lost a ballot here deposes nobody, or two nodes would take turns for ever.
+// declined reports whether the leader has sent a request here because it is unfit. Any other request of the leader is older than its ballot.
+// A request that has lost a ballot here deposes nobody, or two nodes would take turns for ever.
 func declined(r *request.Call, leader object.NodeID) bool {
-	return r.From.Node == leader && r.From.Relay && !r.Displaced
+	return r.From.Node == leader && r.From.Declined && !r.Displaced
 }
 
 // leaderFor returns the replica to which a request goes that needs the leader.

@@ -11,7 +11,7 @@ const (
 	promiseID = 1 << 63
 	// campaignLimit is how long a campaign may go without progress.
 	campaignLimit = 2000 * timing.Millisecond
-	// After a failed campaign, a node pauses for a random time of up to longestBackoff, so that two candidates part.
+	// After a failed campaign or a lost ballot, a node pauses for a random time of up to longestBackoff, so that two candidates part.
 	longestBackoff = 40 * timing.Millisecond
 )
 
@@ -54,18 +54,20 @@ func (l *Log) promise(b wire.Ballot) {
 }
 
 // grants reports whether a candidate gets a promise. Its counter must be new, so a node that has missed a ballot cannot depose that leader
-// unknowingly.
-func (l *Log) grants(b wire.Ballot) bool {
-	if l.lost || l.campaign != nil && b.Compare(l.campaign.ballot) < 0 {
+// unknowingly. A candidate that has lost its log promises nothing, so it goes before this node's own campaign.
+func (l *Log) grants(from *peer, b wire.Ballot) bool {
+	outbids := l.campaign != nil && b.Compare(l.campaign.ballot) < 0
+	if l.lost || outbids && !from.report.Lost {
 		return false
 	}
 	return b == l.promised || b.Counter > l.promised.Counter
 }
 
-func (l *Log) receivePoll(now timing.Time, from object.NodeID, m *wire.Poll) {
+func (l *Log) receivePoll(now timing.Time, p *peer, m *wire.Poll) {
+	from := p.id
 	a := answer{to: from, request: m.Header}
 	switch {
-	case m.Ballot == (wire.Ballot{}) || !l.grants(m.Ballot):
+	case m.Ballot == (wire.Ballot{}) || !l.grants(p, m.Ballot):
 	case !m.Fetch:
 		l.learn(now, from, m.Ballot)
 		l.promise(m.Ballot)
@@ -145,8 +147,16 @@ func (l *Log) ask(now timing.Time) {
 	}
 }
 
+// giveUp ends this node's ballot, or its wish for one. The waiting operations choose their node again.
 func (l *Log) giveUp(now timing.Time) {
-	l.succession.retryAt = now + timing.Time(l.host.Random()%uint64(longestBackoff))
+	s := &l.succession
+	if l.leading != nil || l.campaign != nil {
+		s.retryAt = now + timing.Time(l.host.Random()%uint64(longestBackoff))
+	}
+	if s.wanted {
+		s.wanted = false
+		l.visitAll()
+	}
 	l.resign()
 }
 

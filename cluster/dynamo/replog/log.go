@@ -181,7 +181,7 @@ func (l *Log) Receive(now timing.Time, from object.NodeID, m wire.Message) {
 	case *wire.Append:
 		l.receiveAppend(now, from, m)
 	case *wire.Poll:
-		l.receivePoll(now, from, m)
+		l.receivePoll(now, &l.peers[at], m)
 	case *wire.Report:
 		l.receiveReport(now, &l.peers[at], m)
 	}

@@ -40,7 +40,7 @@ func (l *Log) learn(now timing.Time, from object.NodeID, b wire.Ballot) {
 			s.noteChange(now, before == l.primary)
 		}
 		if l.campaign == nil || b.Compare(l.campaign.ballot) > 0 {
-			l.resign()
+			l.giveUp(now)
 		}
 	}
 	if b == s.known && from == b.Node {
@@ -79,6 +79,9 @@ func (p *Port) HasHighestBallot() bool {
 func (l *Log) route(now timing.Time, refused func(object.NodeID) bool) object.NodeID {
 	s, leader := &l.succession, l.leader()
 	fits := func(id object.NodeID) bool { return l.fit(now, id) && !l.host.Peer(id).Overdue && !refused(id) }
+	if l.campaign != nil && fits(l.self) { // the leader is about to be deposed
+		return l.self
+	}
 	if fits(leader) {
 		return leader
 	}

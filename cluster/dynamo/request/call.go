@@ -70,6 +70,7 @@ type ForwardedBy struct {
 	Origin   wire.Origin
 	Try      wire.Try
 	Relay    bool
+	Declined bool
 	Register bool
 
 	Receipt *wire.Receipt // answers the request in place of its Op; nil: none
