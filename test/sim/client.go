@@ -97,6 +97,9 @@ func (c *client) next() {
 
 func (c *client) drawLevels() (levels [2]quorum.Choice) {
 	p := c.w.plan
+	if p.logs.on && p.profile == ProfileCalm && c.w.now < firstLeaders { // a weak write would take the Dynamo path
+		return [2]quorum.Choice{atQuorum, atQuorum}
+	}
 	levels[0] = p.levels[c.r.pick(p.weights)]
 	levels[1] = p.levels[c.r.pick(p.weights)]
 	if p.sameLevels {

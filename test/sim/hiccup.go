@@ -127,10 +127,13 @@ func (t transactor) greet(n *node) {
 	})
 }
 
-// checkFlushed is a part of I1: when a flush is acknowledged, a node has its tombstone. At the end of the run a later flush would hide the loss.
+// checkFlushed is a part of I1: when a flush is acknowledged, a node has its tombstone, or a majority has its entry. At the end of the run a later flush would hide the loss.
 func (w *world) checkFlushed(rec *record) {
 	key, stamp := rec.commands[0].key, rec.results[0].stamp
 	w.totals.Checks[checkAcked]++
+	if e := w.logs.entryWith(stamp); e != nil && e.atMajority() { // a full disk delays the merge
+		return
+	}
 	if !slices.ContainsFunc(w.nodes, func(n *node) bool { return !n.keyState(key).Database.Before(stamp) }) {
 		w.fail("I1 acked", key, "no node has the tombstone of %v", rec)
 	}

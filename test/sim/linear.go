@@ -14,12 +14,15 @@ import (
 func (w *world) promisesOrder(key int) bool {
 	k := &w.plan.keys[key]
 	recovered := k.receipts && k.class == classText && !w.keys[key].lax && !w.plan.has(featureLazy)
-	if w.ring.Logs() && !w.keys[key].lax && !w.plan.has(featureLazy) && !k.expire {
-		return true
+	if h := &w.keys[key]; w.ring.Logs() && k.class != classStrict {
+		return !h.lax && !w.plan.has(featureLazy) && !slices.ContainsFunc(h.touched, setsExpiry)
 	}
 	onePrimary := w.plan.profile != ProfileChaos && !(w.plan.judgesLate() && slices.ContainsFunc(w.keys[key].touched, storedUnacknowledged))
 	return onePrimary || k.class == classStrict || recovered
 }
+
+// setsExpiry reports whether a command has written an expiry. The model of I10 has no clock, so I14 and I35 judge such keys.
+func setsExpiry(t touch) bool { return len(t.rec.ends[t.i]) > 0 }
 
 // storedUnacknowledged reports whether a write at another level than QUORUM, ALL or LINEAR has missed its level. Its primary stores it first, so it may lie
 // beneath the transactions of a node that went around that primary.

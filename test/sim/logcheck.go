@@ -52,6 +52,8 @@ type loggedEntry struct {
 	majority  int
 }
 
+func (e *loggedEntry) atMajority() bool { return bits.OnesCount64(e.holders) >= e.majority }
+
 func (c *logChecks) of(d *logDriver) *logHistory {
 	if c.logs == nil {
 		c.logs, c.byLife = map[int]*logHistory{}, map[writer][]*loggedEntry{}
@@ -158,7 +160,7 @@ func (c *logChecks) checkCommitted(rec *record, stamp object.Stamp) {
 	case e == nil:
 	case e.Eager && rec.byDefault():
 		w.fail("I91 commit", key, "entry %s is eager: %v", describePosition(e.at), rec)
-	case !e.Eager && bits.OnesCount64(e.holders) < e.majority:
+	case !e.Eager && !e.atMajority():
 		w.fail("I91 commit", key, "a row is stored while only the nodes %b have entry %s: %v", e.holders, describePosition(e.at), rec)
 	}
 }
@@ -202,6 +204,7 @@ func (c *logChecks) ran(d *logDriver) {
 	s := d.Status()
 	h.ballot = max(h.ballot, s.Ballot.Counter)
 	c.checkSize(d, &s)
+	w.totals.Checks[checkComplete] += b2u(w.staysComplete())
 	if s.Incomplete > 0 && w.staysComplete() {
 		w.fail("I94 complete", -1, "node %d has an incomplete partition in log %d, and nothing has failed", d.node.index, d.name())
 	}

@@ -14,6 +14,9 @@ import (
 // refusedWithLogs are the features that need work which a cluster with logs refuses. Config.Logs also takes away faultChanges.
 const refusedWithLogs featureSet = 1<<featureSpans | 1<<featureHomes | 1<<featureStreaks | 1<<featureBackups | 1<<featureFeed
 
+// firstLeaders is when all logs have leaders, if nothing fails.
+const firstLeaders = 300 * millisecond
+
 // logPlan is how the nodes of a run drive their logs.
 type logPlan struct {
 	on     bool
@@ -29,6 +32,10 @@ func (p *plan) drawLogs(r rng) {
 	}
 	g.wake, g.visit = oneOf(r, 0, 10*microsecond, 200*microsecond), oneOf(r, 0, 20*microsecond, 500*microsecond)
 	g.limits.FrameBytes = oneOf(r, 0, 0, 1, 1000)
+	if p.profile == ProfileCalm && r.chance(0.7) { // for I94
+		p.levels, p.weights = nil, nil
+		p.drawLevels(r)
+	}
 	if p.profile == ProfileChaos { // a full tail refuses writes, and a skip ends recoveries
 		g.limits.KeepBytes, g.limits.KeepFor = oneOf(r, 0, 0, 500, 4000), oneOf(r, 0, 50*millisecond, second)
 	}
@@ -112,6 +119,9 @@ func (n *node) receiveForLog(from *node, m wire.Message) {
 	if n.Observe(m.Head().HLC) != nil {
 		n.w.totals.Drifts++
 		return
+	}
+	if frame, ok := m.(*wire.Append); ok && frame.Skip {
+		n.w.totals.effects[skips]++
 	}
 	d.Receive(n.time(), from.id, m)
 	d.Wake()

@@ -61,6 +61,7 @@ func (w *world) send(from *node, e local.Envelope) {
 	w.totals.Messages[kind]++
 	parties{w: w}.checkPurge(e.Message)
 	lost := w.burial.watch(w, from, e.Message) || w.vote.intercepts(from, to, e.Message)
+	w.coup.watch(from, to, e.Message)
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))
 		return

@@ -38,9 +38,11 @@ func TestSeeds(t *testing.T) {
 // TestLogSeeds runs the first seeds with logs.
 func TestLogSeeds(t *testing.T) {
 	var all Totals
-	for _, r := range mustAllHold(t, testseed.Size(5, 5), Config{Logs: true}) {
+	for _, r := range mustAllHold(t, testseed.Size(40, 5), Config{Logs: true}) {
 		all.Add(&r.Totals)
 	}
+	calm := mustHold(t, 1, Config{Logs: true, Profile: ProfileCalm})
+	all.Add(&calm.Totals)
 	for i := checkPosition; i < checks; i++ {
 		if all.Checks[i] == 0 {
 			t.Errorf("%s was never checked", checkNames[i])

@@ -83,6 +83,7 @@ type world struct {
 	journals journals
 	logs     logChecks
 	vote     *loneVote // nil outside such a round
+	coup     *coup     // the latest; nil: none
 	spy      spy
 	trace    trace
 	totals   Totals
