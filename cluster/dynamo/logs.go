@@ -6,6 +6,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/ordered"
 	"github.com/rondokv/rondo/cluster/dynamo/replog"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -18,7 +19,7 @@ import (
 func (p *Partition) UseLog(port *replog.Port) {
 	dp := &p.dispatch
 	p.en.UseLog(port)
-	dp.ordered = ordered.New(port, &dp.ops, &dp.coord, orderedHost{dp})
+	dp.ordered = ordered.New(port, &dp.ops, &dp.coord, orderedHost{dp, &p.transfers})
 	p.rounds.Register = dp.ordered
 }
 
@@ -38,6 +39,7 @@ func (p *Partition) RetriesMerges() bool {
 
 // beginWithLogs begins a request that concerns the log. It returns false if the request takes the Dynamo path, or only has to reach a replica.
 func (dp *dispatcher) beginWithLogs(now timing.Time, r *request.Call, reads *object.ReadSet) (begun bool) {
+	r.Logged = false
 	switch {
 	case !ordered.Needs(dp.Env, r, reads):
 		r.Reroute(route.Unlocked)
@@ -113,11 +115,18 @@ func (dp *dispatcher) beginWeakWrite(now timing.Time, r *request.Call, reads *ob
 }
 
 // orderedHost is the ordered.Dispatcher.
-type orderedHost struct{ *dispatcher }
+type orderedHost struct {
+	*dispatcher
+	transfers *transfer.Transfers
+}
+
+func (h orderedHost) MergePage(now timing.Time, from object.NodeID, m *wire.Fetched) {
+	h.transfers.ReceiveFetched(now, from, m)
+}
 
 func (h orderedHost) WritePlain(now timing.Time, r *request.Call) {
 	reads := r.Reads()
-	plain(h).write(now, r, &reads, local.FromData)
+	plain{h.dispatcher}.write(now, r, &reads, local.FromData)
 }
 
 func (h orderedHost) Answered(now timing.Time, leader object.NodeID, reply *wire.ForwardReply) {

@@ -139,6 +139,7 @@ func (p *Partition) Receive(now timing.Time, from object.NodeID, m wire.Message)
 		transfer.NewSource(&p.en).ReceiveFetch(from, m)
 	case *wire.Fetched:
 		taken := p.dispatch.coord.Syncs.Receive(now, from, m)
+		taken = taken || p.dispatch.ordered != nil && p.dispatch.ordered.DelaysPage(from, m)
 		if !taken {
 			p.transfers.ReceiveFetched(now, from, m)
 		}

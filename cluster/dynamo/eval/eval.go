@@ -147,7 +147,7 @@ func disown(r *request.Call, en *local.Env) {
 	for i := range r.Exec.View.Keys {
 		object.Disown(&r.Exec.View.Keys[i], en.Disowned)
 	}
-	r.Exec.In.Bypass = !en.Place.NeedsPermission(r) && en.Disowned >= en.Purged()
+	r.Exec.In.Bypass = !r.Logged && !en.Place.NeedsPermission(r) && en.MayLackOwn()
 }
 
 // CheckKeyLevels refuses an evaluated request if one of its keys does not allow its level. Only the evaluation shows which keys a script

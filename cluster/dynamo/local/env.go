@@ -90,6 +90,9 @@ func (en *Env) SetRing(r *ring.Ring) {
 	en.Single = en.Place.Self == 0 && len(en.Place.IDs) == 1
 }
 
+// MayLackOwn reports whether a replica may have rows of this node that this node lacks: see Disowned.
+func (en *Env) MayLackOwn() bool { return en.Disowned != 0 && en.Disowned >= en.Purged() }
+
 // IsPrimary reports whether this node is the primary in its own view.
 func (en *Env) IsPrimary() bool {
 	if c := en.Completeness; c != nil {

@@ -13,6 +13,7 @@
 //	evaluate.go  gathering and evaluating
 //	entry.go     making and appending an entry
 //	merge.go     merging an entry, and answering its clients
+//	pages.go     the rows of repairs, which wait for the log
 //
 // Invariant: the leader evaluates an operation only while every earlier entry on its keys is in the data.
 //

@@ -51,12 +51,14 @@ func exceedsMajority(en *local.Env, l quorum.Level) bool {
 // weakOverlaps reports whether the replicas of a weak level can meet every majority, although the log knows nothing of such operations.
 func (o *Role) weakOverlaps() bool { return len(o.Place.IDs)%2 == 0 || !o.Place.Ring.OneDatacenter() }
 
-// isEager reports whether this node's own rows meet both levels of a write.
+// isEager reports whether this node's own rows meet both levels of a write. An entry must see all earlier entries of its node, because it
+// continues their numbers.
 func (o *Role) isEager(r *request.Call, reads *object.ReadSet) bool {
 	own := func(l quorum.Level) bool {
 		return l == quorum.One || l == quorum.Any || l == quorum.LocalOne && o.Place.Ring.OneDatacenter()
 	}
-	return r.Write && own(r.WriteLevel.Level) && (reads.Blind || own(r.ReadLevel.Level)) && !Needs(o.Env, r, reads)
+	sees := reads.Blind || own(r.ReadLevel.Level) && (!o.MayLackOwn() || o.Port.View().Complete)
+	return r.Write && own(r.WriteLevel.Level) && sees && !Needs(o.Env, r, reads)
 }
 
 // counted returns the level by which the replicas of an operation are counted. It has no fallbacks, and is at least a majority.

@@ -157,6 +157,7 @@ func (o *Role) grant(now timing.Time, t *turn, waiting []*turn) {
 	if len(waiting) > 1 {
 		o.batch(now, waiting)
 	}
+	op.Req.Logged = true
 	if err := o.run(now, t); err != nil {
 		o.dispatcher.Drop(now, op, err)
 	}

@@ -1,6 +1,7 @@
 package ordered
 
 import (
+	"math"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
@@ -32,6 +33,8 @@ type Role struct {
 	stuck     []stuck     // committed entries that could not be merged
 	retryAt   timing.Time // of the stuck entries; 0: there are none
 
+	pages []page // in the order of their arrival
+
 	kicked, stepping bool
 }
 
@@ -44,6 +47,8 @@ type Dispatcher interface {
 	WritePlain(timing.Time, *request.Call)
 	// Answered takes the leader's reply to a write that this node has forwarded.
 	Answered(now timing.Time, leader object.NodeID, reply *wire.ForwardReply)
+	// MergePage takes a page that DelaysPage has kept.
+	MergePage(now timing.Time, from object.NodeID, m *wire.Fetched)
 }
 
 // turn is the state of an operation, and its inflight.Role and inflight.Lock. It outlives the operation until its entry is merged.
@@ -121,9 +126,11 @@ func (o *Role) kick() {
 func (o *Role) Step(now timing.Time) {
 	o.kicked, o.stepping = false, true
 	o.take()
+	o.mergePage(now)
 	handled := 0
 	for ; handled < len(o.news) && !o.Out.Step.Batch; handled++ {
 		if n := &o.news[handled]; n.Round != 0 {
+			o.confirmPages(n)
 			o.confirmed(now, n)
 		} else {
 			o.merge(now, n)
@@ -146,6 +153,7 @@ func (o *Role) take() {
 	o.news, o.view = o.Port.Take(o.news)
 	if o.view.Breaks != before.Breaks {
 		o.news, o.stuck = slices.Delete(o.news, 0, old), nil
+		o.confirmPages(&replog.News{Round: math.MaxUint64})
 		for _, t := range o.turns {
 			if t.stage == reading {
 				t.leave()

@@ -28,6 +28,7 @@ type TryState struct {
 	Joint        bool        // it runs in all partitions that it needs at once
 	StandsIn     bool        // the primary cannot reach the rows, so the request does not return there when it begins again
 	Displaced    bool        // another node has taken the ballot while the request was in this node's lock queue
+	Logged       bool        // the leader of a log evaluates it for an entry
 	flush        bool        // set with the route
 	ByElements   bool        // it does not gather by summaries
 	ByWitness    bool        // the sum of a key's elements has left its type open
