@@ -300,9 +300,7 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 	for _, c := range rec.commands {
 		w.keys[c.key].lax = w.keys[c.key].lax || rec.write && !rec.byDefault()
 	}
-	if rec.write && rec.levels[1].Level.Local() && !w.ring.OneDatacenter() {
-		w.logs.strayed = true
-	}
+	w.logs.strayed = w.logs.strayed || w.ring.Logs() && w.mayStray(rec)
 	chosen := rec.route(w)
 	if chosen.Path == route.TwoPhase && rec.takesSnapshot() {
 		cl.readSnapshot(n, rec)

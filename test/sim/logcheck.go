@@ -22,7 +22,7 @@ type logChecks struct {
 	logs   map[int]*logHistory
 	byLife map[writer][]*loggedEntry // the entries with stamps
 
-	strayed bool // a write was at a level that may take the Dynamo path although nothing fails
+	strayed bool // see mayStray
 }
 
 // writer is a life of a node.
@@ -225,6 +225,17 @@ func (c *logChecks) checkSize(d *logDriver, s *replog.Status) {
 func (w *world) staysComplete() bool {
 	faultless := w.plan.profile == ProfileCalm && !w.plan.has(featureAudits)
 	return faultless && w.phase <= healing && !w.logs.strayed
+}
+
+// mayStray reports whether an operation may store rows outside the log although nothing fails. That is a write at a local level in several
+// datacenters, and a weak read of several replicas, which repairs them.
+func (w *world) mayStray(rec *record) bool {
+	level := rec.levels[b2u(rec.write)]
+	if rec.write || level.Level.Local() {
+		return level.Level.Local() && !w.ring.OneDatacenter()
+	}
+	need := w.replicasAsked(quorum.Choice{Level: level.Level}, false, rec.commands[0].key)
+	return need > 1 && (level.Sloppy || need < w.majority(rec.commands[0].key))
 }
 
 // busyLog returns which log of the node still has work; "" if none has.
