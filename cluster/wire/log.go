@@ -85,7 +85,7 @@ type Report struct {
 	Life   object.Incarnation
 	Number uint64
 
-	Promised Ballot
+	Promised Ballot   // durably
 	Last     Position // the end of its log. A leader leaves out the entries that it has not sent yet
 	Anchor   Position // the latest entry that it expects the leader to have
 

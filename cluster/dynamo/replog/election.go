@@ -1,6 +1,8 @@
 package replog
 
 import (
+	"math/bits"
+
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
@@ -21,6 +23,7 @@ const (
 type campaign struct {
 	ballot   wire.Ballot
 	promises Members
+	lost     Members // have answered that their logs are damaged
 	// source has the highest log among the promises, which ends at goal. It is 0 until enough replicas have promised.
 	source object.NodeID
 	goal   wire.Position
@@ -49,7 +52,7 @@ func (l *Log) promise(b wire.Ballot) {
 	}
 	l.failHeldReads()
 	l.promised, l.watched = b, 0
-	l.following = following{answers: l.following.answers, reports: l.following.reports}
+	l.following = following{}
 	l.disk.headDue, l.disk.syncDue = true, true
 }
 
@@ -65,22 +68,20 @@ func (l *Log) grants(from *peer, b wire.Ballot) bool {
 
 func (l *Log) receivePoll(now timing.Time, p *peer, m *wire.Poll) {
 	from := p.id
-	a := answer{to: from, request: m.Header}
 	switch {
 	case m.Ballot == (wire.Ballot{}) || !l.grants(p, m.Ballot):
+		l.answer(from, m.Header)
 	case !m.Fetch:
 		l.learn(now, from, m.Ballot)
 		l.promise(m.Ballot)
-		a.batch = l.disk.numbered
-		if l.disk.headDue || len(l.disk.writes) > 0 || l.disk.stored < l.tail.last() {
-			a.batch++
-		}
+		l.following.asked = m.Header
 	case m.Ballot == l.promised:
 		l.send(from, l.fetched(m.Anchor))
-		return
 	}
-	l.following.answers = append(l.following.answers, a)
 }
+
+// promiseIsDurable reports whether the latest promise outlives a crash. Until then, a report names the previous promise, and no frame leaves.
+func (l *Log) promiseIsDurable() bool { return l.disk.promised == l.promised }
 
 // fetched returns the next entries for a candidate.
 func (l *Log) fetched(anchor wire.Position) *wire.Append {
@@ -109,7 +110,7 @@ func (l *Log) runCampaign(now timing.Time) {
 	if c == nil {
 		return
 	}
-	if l.alivePeers() < l.promisesNeeded() || l.disk.retryAt != 0 || now > c.advancedAt+campaignLimit+timing.CarryTime(l.limits.KeepBytes)*fetching(c) {
+	if l.alivePeers() < l.answersNeeded() || l.disk.retryAt != 0 || now > l.campaignEnd() {
 		l.giveUp(now)
 		return
 	}
@@ -119,12 +120,31 @@ func (l *Log) runCampaign(now timing.Time) {
 	l.wakeAt(c.askAt)
 }
 
-// fetching returns 1 if the campaign waits for entries, which may be large, and otherwise 0.
-func fetching(c *campaign) timing.Time { return timing.Time(min(c.source, 1)) }
+// campaignEnd returns when the campaign fails, unless it advances. The entries that it fetches may be large.
+func (l *Log) campaignEnd() timing.Time {
+	end := l.campaign.advancedAt + campaignLimit
+	if l.campaign.source != 0 {
+		end += timing.CarryTime(l.limits.KeepBytes)
+	}
+	return end
+}
 
-// promisesNeeded returns how many other replicas must promise. A replica that has lost its log may have been the only witness of a commit
-// in any majority.
-func (l *Log) promisesNeeded() int {
+// isElected reports whether the campaign has enough promises.
+//
+// A replica that has lost its log may have been the only witness of a commit in any majority, and may have promised any candidate. So it needs
+// the promises of all replicas that have their logs. These replicas have every commit as long as no majority has lost its logs.
+func (l *Log) isElected() bool {
+	c := l.campaign
+	promises := bits.OnesCount64(uint64(c.promises))
+	if !l.lost {
+		return promises >= l.majority-1
+	}
+	lost := 1 + len(l.peers) - promises
+	return bits.OnesCount64(uint64(c.promises|c.lost)) == len(l.peers) && lost < l.majority
+}
+
+// answersNeeded returns how many other replicas must answer a campaign.
+func (l *Log) answersNeeded() int {
 	if l.lost {
 		return len(l.peers)
 	}
@@ -141,8 +161,8 @@ func (l *Log) ask(now timing.Time) {
 		return
 	}
 	for i := range l.peers {
-		if id := l.peers[i].id; c.promises>>i&1 == 0 && l.host.Peer(id).Alive {
-			l.send(id, m)
+		if p := &l.peers[i]; c.promises&p.bit == 0 && l.host.Peer(p.id).Alive {
+			l.send(p.id, m)
 		}
 	}
 }
@@ -164,24 +184,17 @@ func (l *Log) giveUp(now timing.Time) {
 func (l *Log) countPromise(now timing.Time, from *peer, m *wire.Report) {
 	c := l.campaign
 	switch {
-	case c == nil || m.ID != promiseID:
+	case c == nil:
 		return
-	case m.Promised != c.ballot:
-		if m.Promised.Counter >= c.ballot.Counter {
-			l.giveUp(now)
-		}
-		return
-	case c.source != 0:
+	case m.Lost:
+		c.lost |= from.bit
+	case m.Promised == c.ballot:
+		c.promises |= from.bit
+	case m.Promised.Counter >= c.ballot.Counter:
+		l.giveUp(now)
 		return
 	}
-	promises := 0
-	for i := range l.peers {
-		if &l.peers[i] == from {
-			c.promises |= 1 << i
-		}
-		promises += int(c.promises >> i & 1)
-	}
-	if promises >= l.promisesNeeded() {
+	if c.source == 0 && l.isElected() {
 		l.adopt(now)
 	}
 }
@@ -192,7 +205,7 @@ func (l *Log) adopt(now timing.Time) {
 	c.goal = l.tail.position(l.tail.last())
 	for i := range l.peers {
 		p := &l.peers[i]
-		if c.promises>>i&1 == 0 {
+		if c.promises&p.bit == 0 {
 			continue
 		}
 		l.restarted = max(l.restarted, p.report.Restarted)

@@ -20,16 +20,7 @@ type following struct {
 	told     uint64 // wire.Report.Matched of the latest report to the leader
 	toldRows uint64 // wire.Report.Merged, likewise
 
-	// These fields outlive the ballot.
-	answers []answer
-	reports uint64 // wire.Report.Number
-}
-
-// answer is a report that a peer waits for.
-type answer struct {
-	to      object.NodeID
-	request wire.Header
-	batch   uint64 // that must be durable first
+	asked wire.Header // the candidate's question, which is answered once the promise is durable; zero for none
 }
 
 // maxEarly limits following.early. The leader sends further frames again.
@@ -43,7 +34,7 @@ func (l *Log) receiveAppend(now timing.Time, from object.NodeID, m *wire.Append)
 	l.learn(now, from, m.Leader)
 	f := &l.following
 	if l.lost || m.Leader.Compare(l.promised) < 0 {
-		f.answers = append(f.answers, answer{to: from})
+		l.answer(from, wire.Header{})
 		return
 	}
 	l.promise(m.Leader)
@@ -178,19 +169,14 @@ func (l *Log) commitByOwnVote() {
 
 // sendReports sends the reports that are due.
 func (l *Log) sendReports() {
-	f := &l.following
-	f.answers = slices.DeleteFunc(f.answers, func(a answer) bool {
-		if a.batch > l.disk.settled {
-			return false
-		}
-		m := l.report()
-		m.ID, m.Asker = a.request.ID, a.request.Asker
-		l.send(a.to, m)
-		return true
-	})
-	leader := l.promised.Node
-	if leader == 0 || leader == l.self {
+	f, leader := &l.following, l.promised.Node
+	follows := leader != 0 && leader != l.self
+	if !follows || !l.promiseIsDurable() {
 		return
+	}
+	if f.asked.ID != 0 {
+		l.answer(leader, f.asked)
+		f.asked = wire.Header{}
 	}
 	matched, merged := l.durablyMatched()
 	if f.due || matched > f.told || merged > f.toldRows && l.watched > f.toldRows {
@@ -200,6 +186,13 @@ func (l *Log) sendReports() {
 		f.due, f.gap = false, false
 		f.told, f.toldRows = matched, merged
 	}
+}
+
+// answer sends a report that a peer has asked for.
+func (l *Log) answer(to object.NodeID, question wire.Header) {
+	m := l.report()
+	m.ID, m.Asker = question.ID, question.Asker
+	l.send(to, m)
 }
 
 // durablyMatched returns wire.Report.Matched and Merged.
@@ -213,11 +206,13 @@ func (l *Log) report() *wire.Report {
 	if ld := l.leading; ld != nil { // no client has the reply to a later entry
 		last = max(ld.released, ld.shown, ld.first-1, l.tail.base.Index)
 	}
-	l.following.reports++
+	l.reports++
 	m := &wire.Report{
-		Header: l.header(0), Life: l.inc, Number: l.following.reports, Promised: l.promised, Last: l.tail.position(last), Anchor: l.anchor(),
+		Header: l.header(0), Life: l.inc, Number: l.reports, Promised: l.disk.promised, Last: l.tail.position(last), Anchor: l.anchor(),
 		Skipped: l.merges.skipped, Base: l.tail.base.Index, Restarted: l.restarted, Lost: l.lost, Incomplete: l.incompleteBits(),
 	}
-	m.Matched, m.Merged = l.durablyMatched()
+	if l.promiseIsDurable() {
+		m.Matched, m.Merged = l.durablyMatched()
+	}
 	return m
 }

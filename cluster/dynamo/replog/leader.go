@@ -24,7 +24,6 @@ const (
 // leading is the state of a leader. Its ballot is Log.promised.
 type leading struct {
 	first    uint64 // the index of the ballot's first entry
-	batch    uint64 // that has this node's own promise. No frame leaves before it is durable
 	released uint64 // the entries up to this index may be sent
 	shown    uint64 // the latest eager entry that a partition has got
 	eager    []uint64
@@ -68,7 +67,7 @@ func (l *Log) beginLeading(now timing.Time) {
 	l.disk.headDue = true
 	l.following.matched = 0
 	l.push(l.promised, wire.LogEntry{Partition: wire.NoPartition, Sync: true, Time: l.host.Now()})
-	l.leading = &leading{first: last + 1, batch: l.disk.numbered + 1, advancedAt: now}
+	l.leading = &leading{first: last + 1, advancedAt: now}
 	for i := range l.peers {
 		p := &l.peers[i]
 		p.progress = progress{sent: last, flowFrom: last, since: now}
@@ -216,7 +215,7 @@ func (l *Log) trimPoint(now timing.Time) uint64 {
 // sendFrames sends each live follower what it lacks.
 func (l *Log) sendFrames(now timing.Time) {
 	ld := l.leading
-	if l.disk.settled < ld.batch { // after a crash, this node could help an earlier leader to commit
+	if !l.promiseIsDurable() { // after a crash, this node could help an earlier leader to commit
 		return
 	}
 	ld.released = max(ld.released, l.releasable(now))

@@ -71,9 +71,10 @@ type Log struct {
 	promised wire.Ballot // lower ballots are refused
 	lost     bool        // the stored log was damaged, and is not replaced yet
 	// breaks changes whenever the data may lack entries before the tail, or have entries that the log lacks.
-	breaks object.HLC
-	tail   tail
-	commit uint64
+	breaks  object.HLC
+	tail    tail
+	commit  uint64
+	reports uint64 // wire.Report.Number
 	// watched is the index up to which the leader wants to know of merges at once.
 	watched uint64
 	// restarted is wire.Report.Restarted. horizon is View.Horizon.
@@ -103,6 +104,7 @@ type Log struct {
 // peer is another replica.
 type peer struct {
 	id       object.NodeID
+	bit      Members
 	report   wire.Report // the latest; zero for none
 	answered uint64      // the latest confirmation that it has answered
 	progress progress    // while this node leads
@@ -141,6 +143,7 @@ func Open(o Options, rows Scanner) (_ *Log, damage error) {
 	l.lost = l.lost && !o.AcceptDataLoss
 	base := l.tail.base.Index
 	l.commit, l.succession.known = base, l.promised
+	l.disk.promised = l.promised
 	l.merges = merges{handed: base, done: base, stored: base, durable: base, doubted: l.tail.last(), skipped: base}
 	return l, damage
 }
@@ -156,7 +159,7 @@ func newLog(o Options) *Log {
 	}
 	for _, id := range o.Members {
 		if id != o.Self {
-			l.peers = append(l.peers, peer{id: id})
+			l.peers = append(l.peers, peer{id: id, bit: 1 << len(l.peers)})
 		}
 	}
 	for bit, number := range o.Partitions {
@@ -194,9 +197,12 @@ func (l *Log) receiveReport(now timing.Time, p *peer, m *wire.Report) {
 	if latest {
 		p.report = *m
 	}
-	if m.Asker == l.inc && m.ID != 0 && !m.Lost {
-		p.answered = max(p.answered, m.ID&^promiseID)
+	switch {
+	case m.Asker != l.inc:
+	case m.ID == promiseID:
 		l.countPromise(now, p, m)
+	case !m.Lost:
+		p.answered = max(p.answered, m.ID)
 	}
 	if latest && l.leading != nil {
 		l.noteProgress(now, p, &before)
@@ -215,6 +221,7 @@ func (l *Log) Durable(number uint64) {
 	b := d.batches[n-1]
 	d.batches, d.settled = slices.Delete(d.batches, 0, n), number
 	d.durable, l.merges.durable = max(d.durable, b.stored), max(l.merges.durable, b.merged)
+	d.promised = b.promised
 }
 
 // refusalLasts is how long a replica whose store has refused a batch keeps from leading.

@@ -156,7 +156,7 @@ func (l *Log) checkPeers(now timing.Time) {
 		return
 	}
 	leader := l.leader()
-	if f := &l.following; f.matched == 0 && l.host.Peer(l.promised.Node).Alive {
+	if f := &l.following; f.matched == 0 && l.promised.Node != 0 && l.host.Peer(l.promised.Node).Alive {
 		f.due = true // a candidate that has given up may not know of this promise
 	}
 	vacant := leader == l.self || !l.fit(now, leader)

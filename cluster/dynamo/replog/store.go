@@ -39,6 +39,7 @@ type disk struct {
 	batches  []batch        // that are not durable yet
 	numbered uint64         // the latest batch
 	settled  uint64         // the latest durable batch
+	promised wire.Ballot    // in that batch
 	retryAt  timing.Time    // when the writes of a refused batch are offered again; 0: the store takes batches
 
 	entries []wire.LogEntry // scratch
@@ -52,6 +53,7 @@ type cell struct {
 // batch is what a batch of the log proves once it is durable.
 type batch struct {
 	stored, merged uint64
+	promised       wire.Ballot
 	sync           bool
 	at             timing.Time
 }
@@ -103,7 +105,7 @@ func (l *Log) nextBatch(now timing.Time, r *Ready) {
 	d.numbered++
 	r.Writes, d.writes = d.writes, r.Writes
 	r.Batch, r.Sync = d.numbered, d.syncDue
-	d.batches = append(d.batches, batch{stored: d.stored, merged: l.merges.done, sync: d.syncDue, at: now})
+	d.batches = append(d.batches, batch{stored: d.stored, merged: l.merges.done, promised: l.promised, sync: d.syncDue, at: now})
 	d.headDue, d.syncDue = false, false
 	l.merges.stored = l.merges.done
 }
@@ -222,7 +224,20 @@ func (l *Log) load(rows Scanner) error {
 	}
 	d := &l.disk
 	d.stored, d.durable = l.tail.last(), l.tail.last()
+	d.findFreeCells()
 	return nil
+}
+
+func (d *disk) findFreeCells() {
+	taken := make([]bool, d.used)
+	for _, c := range d.cells {
+		taken[c.number] = true
+	}
+	for number := range d.used {
+		if !taken[number] {
+			d.free = append(d.free, number)
+		}
+	}
 }
 
 func (l *Log) loadHead(body []byte) error {
