@@ -70,6 +70,7 @@ func (c *logChecks) of(d *logDriver) *logHistory {
 const (
 	logMarker, completenessMarker = 0xff, 0xfe
 	logHeadLen, checksumLen       = 5, 4
+	logPrefixLen                  = 1 + 8
 )
 
 // stored is I90: a position names one entry, and one entry before it. So two logs that share a position share all earlier entries.
@@ -86,7 +87,7 @@ func (c *logChecks) stored(d *logDriver, r *replog.Ready) {
 			c.checkTrim(d, wr.Row)
 			continue
 		}
-		s, err := wire.DecodeSegment(bytes.Clone(wr.Row[1 : len(wr.Row)-checksumLen]))
+		s, err := wire.DecodeSegment(bytes.Clone(wr.Row[logPrefixLen : len(wr.Row)-checksumLen]))
 		if err != nil {
 			w.fail("I90 position", -1, "node %d stores a cell of log %d that cannot be read: %v", d.node.index, d.name(), err)
 			return

@@ -171,7 +171,9 @@ func (l *Log) ask(now timing.Time) {
 func (l *Log) giveUp(now timing.Time) {
 	s := &l.succession
 	if l.leading != nil || l.campaign != nil {
-		s.retryAt = now + timing.Time(l.host.Random()%uint64(longestBackoff))
+		pause := timing.Time(l.host.Random() % uint64(longestBackoff))
+		s.retryAt = now + pause
+		l.checkAt += pause // the next check may begin a campaign too
 	}
 	if s.wanted {
 		s.wanted = false

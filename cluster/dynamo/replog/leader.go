@@ -182,6 +182,7 @@ func (l *Log) lead(now timing.Time) {
 	})
 	if now >= ld.trimAt || l.tail.bytes() > l.limits.KeepBytes {
 		ld.trimAt = now + trimInterval
+		l.disk.headDue = l.disk.headDue || l.merges.done > l.merges.stored // only a batch proves this node's merges
 		l.trim(l.trimPoint(now))
 	}
 }

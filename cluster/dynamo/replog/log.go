@@ -142,9 +142,10 @@ func Open(o Options, rows Scanner) (_ *Log, damage error) {
 	}
 	l.lost = l.lost && !o.AcceptDataLoss
 	base := l.tail.base.Index
-	l.commit, l.succession.known = base, l.promised
+	done := max(l.merges.done, base)
+	l.commit, l.succession.known = done, l.promised
 	l.disk.promised = l.promised
-	l.merges = merges{handed: base, done: base, stored: base, durable: base, doubted: l.tail.last(), skipped: base}
+	l.merges = merges{handed: done, done: done, stored: done, durable: done, doubted: l.tail.last(), skipped: base}
 	return l, damage
 }
 

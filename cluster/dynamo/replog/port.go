@@ -253,7 +253,10 @@ func (l *Log) breakOff() {
 		l.tail.items[i].handed, l.tail.items[i].merged = false, false
 	}
 	for _, p := range l.all {
-		p.news = nil
+		p.news = slices.DeleteFunc(p.news, func(n News) bool { return n.Round == 0 })
+		for i := range p.news {
+			p.news[i].Current = false
+		}
 	}
 	l.incompleteChanged()
 	l.visitAll()

@@ -15,14 +15,18 @@ import (
 
 // A log's rows lie among those of the registers, which the engine keeps in memory and a restore drops. Each row ends with a checksum:
 //
-//	'm' 't' 0xff | log u16            -> format | lost u8 | breaks hlc u64 | promised position | base position
-//	'm' 't' 0xff | log u16 | cell u32 -> format | segment
+//	'm' 't' 0xff | log u16            -> format | merged u64 | lost u8 | breaks hlc u64 | promised position | base position
+//	'm' 't' 0xff | log u16 | cell u32 -> format | merged u64 | segment
+//
+// merged is the index up to which the data had all entries when the row was stored. So a replica that starts knows of every merge that it has
+// reported, and is still complete if the leader has dropped these entries meanwhile.
 //
 // A batch stores its new entries in a free cell. Cells are used again, so that most rows are replaced before they reach a table.
 
 const (
 	keyMarker  = 0xff // no register begins with it, because slots are smaller
 	headKeyLen = 5
+	prefixLen  = 1 + 8 // of every row: the format, and merged
 	crcLen     = 4
 )
 
@@ -71,18 +75,22 @@ func (l *Log) span() object.Span {
 	return object.Span{Lo: l.headKey(), Hi: append(l.cellKey(1<<32-1), 0)}
 }
 
+func (l *Log) beginRow(room []byte) []byte {
+	return binary.BigEndian.AppendUint64(append(room, object.RowFormat), l.merges.done)
+}
+
 func (l *Log) headRow() object.Write {
-	row := []byte{object.RowFormat, 0}
+	var lost byte
 	if l.lost {
-		row[1] = 1
+		lost = 1
 	}
-	row = binary.BigEndian.AppendUint64(row, uint64(l.breaks))
+	row := binary.BigEndian.AppendUint64(append(l.beginRow(nil), lost), uint64(l.breaks))
 	row = wire.AppendPosition(wire.AppendPosition(row, wire.Position{Ballot: l.promised}), l.tail.base)
 	return object.Write{Key: l.headKey(), Row: object.Seal(row)}
 }
 
 func (l *Log) cellRow(number uint32, s *wire.Segment) object.Write {
-	row := append(object.Room(1+s.Size()+crcLen), object.RowFormat)
+	row := l.beginRow(object.Room(prefixLen + s.Size() + crcLen))
 	return object.Write{Key: l.cellKey(number), Row: object.Seal(s.AppendTo(row))}
 }
 
@@ -200,7 +208,12 @@ func (l *Log) load(rows Scanner) error {
 		if damage = object.CheckRow(row); damage != nil {
 			return false
 		}
-		body := bytes.Clone(row[1 : len(row)-crcLen])
+		if len(row) < prefixLen+crcLen {
+			damage = fmt.Errorf("%w: a row of the log is too short", object.ErrCorrupt)
+			return false
+		}
+		l.merges.done = max(l.merges.done, binary.BigEndian.Uint64(row[1:]))
+		body := bytes.Clone(row[prefixLen : len(row)-crcLen])
 		if len(key) == headKeyLen {
 			headed, damage = true, l.loadHead(body)
 			return damage == nil
@@ -221,6 +234,9 @@ func (l *Log) load(rows Scanner) error {
 		if err := l.loadCell(f.number, &f.Segment); err != nil {
 			return err
 		}
+	}
+	if l.merges.done > l.tail.last() {
+		return fmt.Errorf("%w: the log ends before the merged entry %d", object.ErrCorrupt, l.merges.done)
 	}
 	d := &l.disk
 	d.stored, d.durable = l.tail.last(), l.tail.last()
