@@ -119,9 +119,10 @@ func IsOfLog(m Message) bool {
 
 // Flags in the bodies of the messages.
 const (
-	appendProbe, appendYield, appendSkip = 1, 2, 4
-	pollFetch                            = 1
-	reportGap, reportLost                = 1, 2
+	appendProbe, appendYield = 1, 2
+	appendSkip               = 4
+	pollFetch                = 1
+	reportGap, reportLost    = 1, 2
 )
 
 const positionLen = ballotLen + 8

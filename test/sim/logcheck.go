@@ -76,7 +76,8 @@ const (
 // stored is I90: a position names one entry, and one entry before it. So two logs that share a position share all earlier entries.
 func (c *logChecks) stored(d *logDriver, r *replog.Ready) {
 	w, h := c.w, c.of(d)
-	if replaces := r.Sync && !d.Status().Lost; replaces && h.damaged == d.node && h.healer != d {
+	replaces := r.Sync && !d.Status().Lost
+	if replaces && h.damaged == d.node && h.healer != d {
 		h.healer, h.healing = d, r.Batch
 	}
 	for _, wr := range r.Writes {

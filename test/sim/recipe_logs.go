@@ -30,7 +30,8 @@ var coupTargets = []func(wire.Message) bool{
 
 // stageCoup lets the leader append entries that only some replicas get, and then lets another replica take over.
 func (t transactor) stageCoup(key int, lasts, trip Time) {
-	w, r, owners := t.w, t.r, t.w.replicasOf(key)
+	w, r := t.w, t.r
+	owners := w.replicasOf(key)
 	leader := owners[0]
 	if d := leader.logOf(w.partitionOf(w.plan.keys[key].slot)); leader.up && d != nil {
 		leader = w.nodeOf(d.Status().Leader)

@@ -47,7 +47,8 @@ func (o *Role) appendChanges(t *turn) error {
 // omitsString reports whether a changed key row can do without its large string, which an earlier entry has brought to a majority.
 func (o *Role) omitsString(op *inflight.Op, row *object.KeyRow) bool {
 	unchanged := row.Value.Stamp.HLC < op.Replicate.Stamp.HLC
-	return unchanged && coord.MayOmitString(o.Opts, row) && o.view.Agreed && !o.awaitsMerges(op.Req)
+	omissible := unchanged && coord.MayOmitString(o.Opts, row)
+	return omissible && o.view.Agreed && !o.awaitsMerges(op.Req)
 }
 
 // appendGathered appends the entry of an operation that has gathered. send says by key whether its rows are needed.

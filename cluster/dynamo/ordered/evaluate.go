@@ -169,7 +169,8 @@ func (t *turn) Execute(now timing.Time, op *inflight.Op) error {
 	if err != nil {
 		return err
 	}
-	needsEntry := stamp.Node != 0 || coord.HasRows(op, send) || r.Write && o.awaitsMerges(r)
+	hasRows := stamp.Node != 0 || coord.HasRows(op, send)
+	needsEntry := hasRows || r.Write && o.awaitsMerges(r)
 	if !needsEntry {
 		return o.co.Show(now, op, send)
 	}

@@ -19,7 +19,9 @@ func levelOf(r *request.Call) quorum.Choice {
 
 // Needs reports whether a request can run only on the log: it writes or reads at a majority, or an earlier try may be an entry.
 func Needs(en *local.Env, r *request.Call, reads *object.ReadSet) bool {
-	majority := func(c quorum.Choice) bool { return !c.Sloppy && c.Level.ReadsMajority(len(en.Place.IDs), en.Place.Ring) }
+	majority := func(c quorum.Choice) bool {
+		return !c.Sloppy && c.Level.ReadsMajority(len(en.Place.IDs), en.Place.Ring)
+	}
 	asks := majority(levelOf(r)) || !reads.Blind && majority(r.ReadLevel)
 	return asks || r.From.Register || r.Repeat != nil
 }
@@ -55,10 +57,13 @@ func (o *Role) weakOverlaps() bool { return len(o.Place.IDs)%2 == 0 || !o.Place.
 // continues their numbers.
 func (o *Role) isEager(r *request.Call, reads *object.ReadSet) bool {
 	own := func(l quorum.Level) bool {
-		return l == quorum.One || l == quorum.Any || l == quorum.LocalOne && o.Place.Ring.OneDatacenter()
+		one := l == quorum.One || l == quorum.Any
+		return one || l == quorum.LocalOne && o.Place.Ring.OneDatacenter()
 	}
-	sees := reads.Blind || own(r.ReadLevel.Level) && (!o.MayLackOwn() || o.Port.View().Complete)
-	return r.Write && own(r.WriteLevel.Level) && sees && !Needs(o.Env, r, reads)
+	hasOwn := func() bool { return !o.MayLackOwn() || o.Port.View().Complete }
+	sees := reads.Blind || own(r.ReadLevel.Level) && hasOwn()
+	weak := r.Write && own(r.WriteLevel.Level)
+	return weak && sees && !Needs(o.Env, r, reads)
 }
 
 // counted returns the level by which the replicas of an operation are counted. It has no fallbacks, and is at least a majority.

@@ -27,7 +27,8 @@ type lockSet struct {
 }
 
 func (s *lockSet) meets(l keyList) bool {
-	return s.all || l.all && s.keys.Len() > 0 || s.keys.HasAny(l.keys)
+	meetsAll := s.all || l.all && s.keys.Len() > 0
+	return meetsAll || s.keys.HasAny(l.keys)
 }
 
 func (s *lockSet) add(l keyList) {
@@ -227,7 +228,8 @@ func (o *Role) HoldsUp(op *inflight.Op) bool {
 		return false
 	}
 	r := op.Req
-	if o.Port.Leader() == o.Opts.ID && o.PromptMajority() && !r.StandsIn && !r.RefusedBy(o.Opts.ID) {
+	leads := o.Port.Leader() == o.Opts.ID && o.PromptMajority()
+	if leads && !r.StandsIn && !r.RefusedBy(o.Opts.ID) {
 		r.Weak = max(r.Weak, request.WaitsFirst)
 		return true
 	}

@@ -94,7 +94,8 @@ func seesExpiry(keys []object.KeyState, now object.HLC) bool {
 // a majority has had the same rows, no higher promise, and the time of the evaluation.
 func (t *turn) Confirmed(op *inflight.Op) bool {
 	o, g := t.role, &op.Gather
-	if t.stage == confirming || g.Read != nil && g.Rows == nil && !o.view.Unsettled {
+	same := g.Read != nil && g.Rows == nil
+	if t.stage == confirming || same && !o.view.Unsettled {
 		return true
 	}
 	if o.Remember() != nil {

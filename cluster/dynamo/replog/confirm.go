@@ -81,7 +81,11 @@ func (l *Log) confirm(now timing.Time) {
 func (l *Log) poll(count int) {
 	l.rounds.asked++
 	m, leader := &wire.Poll{Header: l.header(l.rounds.asked)}, l.leader()
-	const ofLeader, healthy, sick = 0, 1, 2
+	const (
+		ofLeader = iota
+		healthy
+		sick
+	)
 	for rank := ofLeader; rank <= sick; rank++ {
 		for i := 0; i < len(l.peers) && count > 0; i++ {
 			p := &l.peers[i]

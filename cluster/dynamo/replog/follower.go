@@ -179,7 +179,8 @@ func (l *Log) sendReports() {
 		f.asked = wire.Header{}
 	}
 	matched, merged := l.durablyMatched()
-	if f.due || matched > f.told || merged > f.toldRows && l.watched > f.toldRows {
+	awaited := min(merged, l.watched) > f.toldRows
+	if f.due || matched > f.told || awaited {
 		m := l.report()
 		m.Gap = f.gap
 		l.send(leader, m)

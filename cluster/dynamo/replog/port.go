@@ -103,9 +103,10 @@ func (p *Port) View() View {
 
 func (p *Port) view() View {
 	l := p.log
+	elected := l.leading != nil && !l.leads()
 	v := View{
 		Lost: l.lost, Complete: p.complete(), Unsettled: p.eager > l.commit, Breaks: l.breaks, Horizon: max(l.restarted, l.horizon),
-		Campaigns: l.succession.wanted || l.campaign != nil || l.leading != nil && !l.leads(),
+		Campaigns: l.succession.wanted || l.campaign != nil || elected,
 	}
 	if l.leads() {
 		v.Ballot = l.promised

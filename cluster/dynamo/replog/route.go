@@ -86,11 +86,12 @@ func (l *Log) route(now timing.Time, refused func(object.NodeID) bool) object.No
 		return leader
 	}
 	state := l.host.Peer(leader)
+	silent := !state.Alive || state.Overdue
 	switch {
 	case refused(leader) || leader == l.self:
 	case l.fit(now, leader) && leader != l.primary && now < s.changedAt+s.hold: // a stand-in that is only overdue
 		return leader
-	case (!state.Alive || state.Overdue) && s.via != 0 && fits(s.via):
+	case silent && s.via != 0 && fits(s.via):
 		return s.via
 	}
 	if fits(l.self) {
@@ -160,7 +161,8 @@ func (l *Log) checkPeers(now timing.Time) {
 		f.due = true // a candidate that has given up may not know of this promise
 	}
 	vacant := leader == l.self || !l.fit(now, leader)
-	if l.lost && alive == len(l.peers) || vacant && l.route(now, noneRefused) == l.self {
+	mayRecover := l.lost && alive == len(l.peers)
+	if mayRecover || vacant && l.route(now, noneRefused) == l.self {
 		l.succession.wanted = l.succession.wanted || l.campaign == nil
 	}
 }

@@ -222,7 +222,8 @@ func TestLostEntriesAreSentAgain(t *testing.T) {
 
 func TestLeaderBelievesTheLatestReport(t *testing.T) {
 	w := begin(t, 5, Limits{})
-	a, b, c := w.replicas[0], w.replicas[1], w.replicas[2]
+	a, b := w.replicas[0], w.replicas[1]
+	c := w.replicas[2]
 	var ack packet
 	w.loses = func(p packet) bool {
 		if p.from == b {

@@ -32,7 +32,11 @@ func (tx *Transactions) candidate(now timing.Time, t *locks.Ticket) locks.Candid
 		return locks.Candidate{}
 	}
 	op := tx.ops.Find(t.Op)
-	if op == nil || op.Phase != inflight.Queued || !inflight.Batchable(op) || !tx.tries.permits(op.Req) || tx.ops.Hurried(now, op) || op.Write && tx.voter.Paused() {
+	if op == nil || op.Phase != inflight.Queued || !inflight.Batchable(op) {
+		return locks.Candidate{}
+	}
+	paused := op.Write && tx.voter.Paused()
+	if !tx.tries.permits(op.Req) || tx.ops.Hurried(now, op) || paused {
 		return locks.Candidate{}
 	}
 	return locks.Candidate{Keys: t.Keys, Class: inflight.ClassOf(op.Req, tx.Env), Bytes: op.Req.Bytes}
