@@ -80,6 +80,17 @@ func TestReadWaitsForEntriesOfItsPartition(t *testing.T) {
 	w.expect(own.current, "the commit ends the wait")
 }
 
+func TestTakeoverFailsHeldRead(t *testing.T) {
+	w := begin(t, 5, Limits{})
+	a, b := w.replicas[0], w.replicas[1]
+	w.loses = func(p packet) bool { return p.to == b && frameOf(p).Commit > b.commit }
+	a.write()
+	rd := b.read()
+	w.expect(!rd.ended, "B waits for the commit")
+	w.replicas[2].takeOver()
+	w.expect(rd.ended && !rd.current, "the read goes to the new leader")
+}
+
 func TestConfirmationNamesIncompleteReplica(t *testing.T) {
 	w, a, b, _ := beginThree(t, Limits{})
 	a.partitions[0].port.SetComplete(true, 0)

@@ -40,5 +40,8 @@
 //	route.go     which replica should lead
 //	confirm.go   confirmations of reads
 //
+// The tests run whole logs in virtual time (world_test.go), and check each step against a model (model_test.go). -schedules sets how many
+// random schedules they run.
+//
 // docs/design/log.md has the invariants, and the reasons against a library.
 package replog

@@ -184,6 +184,96 @@ func TestShorterLogTakesOverByFetching(t *testing.T) {
 	w.mustRecover()
 }
 
+// diverged returns a log whose old leader A has two entries that nobody else has. B has taken over, and has committed x at the index of the second.
+func diverged(t *testing.T) (w *world, a, b, c *replica, x *record) {
+	w, a, b, c = beginThree(t, Limits{FrameBytes: 1})
+	w.isolate(a)
+	a.write()
+	a.write()
+	b.takeOver()
+	return w, a, b, c, b.write()
+}
+
+func TestFrameNeedsTheEntryBeforeIt(t *testing.T) {
+	w, a, b, _, x := diverged(t)
+	w.loses = func(p packet) bool { return p.to == a && frameOf(p).After.Index < x.Index }
+	y := b.write()
+	w.expect(a.tail.last() == x.Index && !a.holds(y), "A does not put y behind its own entry")
+	w.mustRecover()
+}
+
+func TestCommitNumberCoversOnlyComparedEntries(t *testing.T) {
+	w, a, b, _, x := diverged(t)
+	probe := b.frame(a.commit, 0)
+	w.deliver(packet{from: b, to: a, Message: probe})
+	w.expect(probe.Commit == x.Index && a.commit == probe.After.Index, "A does not commit its own entries")
+	w.mustRecover()
+}
+
+func TestHigherBallotBeatsLongerLog(t *testing.T) {
+	w, a, b, _, x := diverged(t)
+	a.write()
+	w.isolate(b)
+	a.restart()
+	a.takeOver()
+	w.expect(a.has(x), "A has adopted C's shorter log")
+	w.mustRecover()
+}
+
+func TestAckOfEarlierBallotDoesNotCount(t *testing.T) {
+	w := begin(t, 5, Limits{})
+	a, b := w.replicas[0], w.replicas[1]
+	w.isolate(w.replicas[2:]...)
+	a.write()
+	w.expect(a.matched(&a.peers[0]) == 2, "B has acknowledged the second entry of A's first ballot")
+
+	// C replaces that entry without A and B, and A takes the log back without B. B's report is still A's latest.
+	w.loses = func(p packet) bool { return touches(a, b)(p) || p.Kind() == wire.KindAppend }
+	w.expect(w.replicas[2].campaign(), "C gets the promises of D and E")
+	w.isolate(b)
+	w.replicas[2].takeOver()
+	a.takeOver()
+	w.expect(a.matched(&a.peers[0]) == 0, "B has none of the entries that A has now")
+	w.mustRecover()
+}
+
+func TestMinorityElectsNobody(t *testing.T) {
+	w := begin(t, 5, Limits{})
+	w.isolate(w.replicas[:3]...)
+	w.expect(!w.replicas[3].campaign(), "E's promise is not enough for D")
+	w.mustRecover()
+}
+
+func TestLowerBallotGetsNoPromise(t *testing.T) {
+	w, a, b, c := beginThree(t, Limits{})
+	w.holds = func(p packet) bool { return p.from == b && p.to == c }
+	b.takeOver()
+	poll := w.flying[0]
+	w.holds = never
+	a.takeOver()
+	w.deliver(poll)
+	w.expect(poll.Kind() == wire.KindPoll && c.promised == a.promised, "B's late question does not change C's promise")
+}
+
+func TestNewLeaderWaitsForItsFirstCommit(t *testing.T) {
+	w, a, b, c := beginThree(t, Limits{})
+	w.loses = func(p packet) bool { return touches(a)(p) || p.to == c && p.Kind() == wire.KindAppend }
+	w.expect(b.campaign(), "B gets C's promise")
+	view := b.partitions[0].port.View()
+	w.expect(view.Campaigns && view.Ballot == wire.Ballot{}, "B evaluates nothing yet")
+	w.mustRecover()
+}
+
+func TestOnlyDurableMergesCount(t *testing.T) {
+	w, a, b, c := beginThree(t, Limits{KeepFor: second})
+	w.isolate(c)
+	x := a.write()
+	b.stalled = true
+	w.pass(5 * second)
+	w.expect(b.has(x) && a.tail.base.Index < x.Index, "the tail keeps x, because a crash of B could take its rows")
+	w.mustRecover()
+}
+
 func TestOldBallotAppendsNothing(t *testing.T) {
 	w, a, b, _ := beginThree(t, Limits{})
 	old := a.promised
@@ -371,12 +461,15 @@ func TestDamagedLogNeedsAllPromises(t *testing.T) {
 }
 
 func TestDamagedLogDoesNotVote(t *testing.T) {
-	w, a, b, c := beginThree(t, Limits{})
-	w.loses = func(p packet) bool { return touches(c)(p) || p.Kind() == wire.KindPoll }
+	w := newWorld(t, 3, Limits{}, 0)
+	a, b := w.replicas[0], w.replicas[1]
+	w.isolate(w.replicas[2]) // so A's tail has all entries, and its frames fit an empty log
+	w.settle()
+	w.isolate(w.replicas...)
 	b.restartDamaged()
 	x := a.write()
-	w.pass(second)
-	w.expect(!b.holds(x) && !a.has(x), "B may have promised a higher ballot, so it takes no frame")
+	w.deliver(packet{from: a, to: b, Message: a.frame(0, x.Index)})
+	w.expect(!b.holds(x), "B may have promised a higher ballot, so it takes no frame")
 	w.mustRecover()
 }
 
@@ -428,12 +521,12 @@ func TestFullTailRefuses(t *testing.T) {
 func TestRefusedBatchIsOfferedAgain(t *testing.T) {
 	w, a, b, c := beginThree(t, Limits{})
 	w.isolate(c)
-	b.refuses = true
+	b.refuses, b.stuck = true, true // a merge would bring another sync
 	x := a.put(wire.LogEntry{Sync: true})
 	w.pass(second)
 	w.expect(!a.has(x), "B acknowledges nothing")
 	b.refuses = false
-	w.mustSpread(x, a, b)
+	w.mustSpread(x, a)
 	b.losePower()
 	b.start()
 	w.expect(b.holds(x), "B has synced x")
