@@ -17,15 +17,14 @@ type page struct {
 	from  object.NodeID
 	rows  *wire.Fetched
 	round uint64 // the confirmation that it waits for; 0: it may be merged
-	tries int
 }
 
-// pageTries limits the confirmations of a page while this replica lags.
-const pageTries = 4
+// maxPages limits the memory of the pages that wait. A repair asks again for a page that is late.
+const maxPages = 16
 
 // DelaysPage reports whether the role has taken a repair's page. It passes the page to Dispatcher.MergePage later.
 func (o *Role) DelaysPage(from object.NodeID, m *wire.Fetched) bool {
-	if len(m.Rows) == 0 || !o.PromptMajority() {
+	if len(m.Rows) == 0 || len(o.pages) == maxPages || !o.PromptMajority() {
 		return false
 	}
 	o.pages = append(o.pages, page{from: from, rows: m, round: o.Port.Confirm()})
@@ -39,8 +38,8 @@ func (o *Role) confirmPages(n *replog.News) {
 		if p.round == 0 || p.round > n.Round {
 			continue
 		}
-		p.round, p.tries = 0, p.tries+1
-		if n.Current || p.tries == pageTries {
+		if n.Current || n.Handed > p.rows.HLC || !o.PromptMajority() { // a replica that lags steadily is never current
+			p.round = 0
 			o.kick()
 		} else {
 			p.round = o.Port.Confirm()

@@ -153,7 +153,7 @@ func (o *Role) take() {
 	o.news, o.view = o.Port.Take(o.news)
 	if o.view.Breaks != before.Breaks {
 		o.news, o.stuck = slices.Delete(o.news, 0, old), nil
-		o.confirmPages(&replog.News{Round: math.MaxUint64})
+		o.confirmPages(&replog.News{Round: math.MaxUint64, Current: true})
 		for _, t := range o.turns {
 			if t.stage == reading {
 				t.leave()

@@ -48,6 +48,8 @@ type News struct {
 	Current bool
 	// Doubted says that a replica which has answered is incomplete.
 	Doubted bool
+	// Handed is the time of the latest committed entry that the log had handed to any partition by then.
+	Handed object.HLC
 }
 
 // Members is a set of the other replicas of a log.
@@ -168,6 +170,8 @@ type merges struct {
 	durable uint64 // that batch is durable
 	doubted uint64 // the entries up to this index were in the tail at the start, and may have been merged before
 	skipped uint64 // the data may lack the entries up to this index
+
+	handedAt object.HLC // the time of the entry at handed
 }
 
 // handOver gives the partitions the entries that are committed and durable.
@@ -176,6 +180,7 @@ func (l *Log) handOver() {
 	led := l.leads()
 	for end := min(l.commit, l.disk.durable); m.handed < end; {
 		m.handed++
+		m.handedAt = l.tail.at(m.handed).Time
 		l.hand(m.handed)
 	}
 	l.advanceMerged()
@@ -198,6 +203,7 @@ func (l *Log) hand(index uint64) {
 }
 
 func (p *Port) tell(n News) {
+	n.Handed = p.log.merges.handedAt
 	p.news = append(p.news, n)
 	p.visit()
 }
