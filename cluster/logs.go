@@ -34,6 +34,9 @@ type logSet struct {
 
 	visitor visitor
 	sender  logWorker
+
+	passAt  timing.Time // of passOverAgain
+	passing atomic.Bool
 }
 
 // logDriver carries out what one log asks for. It is the log's replog.Host.
@@ -77,7 +80,8 @@ func (s *logSet) open(n *Node, o *Options) {
 			Group: g, Self: n.id, Inc: n.view.Inc, Epoch: o.Ring.Epoch(), Host: d, AcceptDataLoss: o.AcceptDataLoss,
 		}, n.store)
 		if damage != nil {
-			n.log.Error("a log is damaged, and is fetched from the other replicas", "log", g.Partitions[0], "error", damage)
+			n.log.Error("a log is damaged, and is fetched from the other replicas", "log", g.Partitions[0], "error", damage,
+				"next", "all other replicas must be up. If the log is damaged on one of them too, restart this node once with --accept-data-loss")
 		}
 		s.all = append(s.all, d)
 		for _, p := range g.Partitions {
@@ -143,6 +147,7 @@ func (s *logSet) runDue(t *tour) {
 
 // tick wakes the logs whose timers are due, and relieves the workers that are in a slow visit.
 func (s *logSet) tick(ctx context.Context, now timing.Time) {
+	s.passOverAgain(now)
 	s.visitor.watch(ctx, &s.sender, now)
 	for _, d := range s.all {
 		s.visitor.watch(ctx, &d.waiter, now)
@@ -151,6 +156,36 @@ func (s *logSet) tick(ctx context.Context, now timing.Time) {
 		} else {
 			s.node.ticker.Need(at)
 		}
+	}
+}
+
+// passOverEvery is how often the operations that wait for an overdue peer look for another leader.
+const passOverEvery = 20 * timing.Millisecond
+
+// passOverAgain repeats Node.passOver. An operation may go to a stand-in although it is overdue, and another node may depose it later.
+func (s *logSet) passOverAgain(now timing.Time) {
+	n := s.node
+	if now < s.passAt || len(s.all) == 0 || !n.lateness.AnyLate() {
+		return
+	}
+	s.passAt = now + passOverEvery
+	if !s.passing.CompareAndSwap(false, true) {
+		return
+	}
+	n.done.Go(func() {
+		defer s.passing.Store(false)
+		for _, id := range n.view.Others() {
+			if n.lateness.Overdue(id) {
+				n.passOver(id)
+			}
+		}
+	})
+}
+
+// peerDown lets the logs see at once that a peer is down.
+func (s *logSet) peerDown() {
+	for _, d := range s.all {
+		d.log.PeersChanged()
 	}
 }
 
@@ -164,7 +199,9 @@ func (s *logSet) receive(from object.NodeID, ms []wire.Message) (others []wire.M
 	for _, m := range ms {
 		number := int(m.Head().Partition)
 		if !wire.IsOfLog(m) {
-			others = append(others, m)
+			if delayed := s.delaysPage(from, m); !delayed {
+				others = append(others, m)
+			}
 			continue
 		}
 		if at.present == 0 {

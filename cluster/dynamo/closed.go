@@ -54,6 +54,9 @@ func (p *Partition) Open() error {
 	p.dispatch.closed, p.fast.state = closureOf(err), unjudged
 	if err != nil { // no role may act on a part of the state
 		p.voter, en.Votes, p.hints = txn.NewVoter(en, &p.dispatch.forwarder), false, hint.NewStore(en)
+		if o := p.dispatch.ordered; o != nil { // it may have stray rows, or lack rows
+			o.Port.SetComplete(true, 0)
+		}
 		return err
 	}
 	p.permission.losePermissions(en.Place.IDs)

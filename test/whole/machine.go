@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rondokv/rondo/cluster/dynamo/replog"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -37,6 +38,14 @@ func (m *Machine) Addr(port uint16) string { return netip.AddrPortFrom(m.IP, por
 
 // Runs reports whether the machine has a process, which may be frozen.
 func (m *Machine) Runs() bool { return m.process != nil && !m.process.abandoned.Load() }
+
+// LogStates returns the state of the node's logs. A node that is starting has none.
+func (m *Machine) LogStates() []replog.Status {
+	if n := m.process.node.Load(); n != nil {
+		return n.Logs()
+	}
+	return nil
+}
 
 // Start starts the node, and does not wait for it. The story fails if the node ends with an error that AwaitExit does not take.
 func (m *Machine) Start() {

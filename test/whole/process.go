@@ -31,6 +31,7 @@ type process struct {
 	boot    uint64
 	booted  time.Time
 
+	node      atomic.Pointer[node.Node] // nil until it is ready
 	cancel    context.CancelCauseFunc
 	abandoned atomic.Bool // it has lost its network, so nothing that it does counts
 	exited    chan struct{}
@@ -49,7 +50,7 @@ func startProcess(m *Machine, cfg conf.Config) *process {
 	}
 	go func() {
 		defer close(p.exited)
-		err := node.Run(ctx, cfg, o, func(*node.Node) {})
+		err := node.Run(ctx, cfg, o, p.node.Store)
 		p.abandon(func() {
 			c.Eventf("%s has exited: %v", m, err)
 			p.err.Store(&err)

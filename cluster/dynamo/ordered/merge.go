@@ -187,7 +187,8 @@ func (o *Role) answer(t *turn, batch uint64) {
 	o.ops.Detach(op)
 }
 
-// spareReplies sends no reply to the followers that have the entry, and so find the reply in its receipt.
+// spareReplies sends no reply to the followers that have the entry, and so find the reply in its receipt. A follower that is
+// stopping gets no further frames, and so may never learn of the commit.
 func (o *Role) spareReplies(r *request.Call, e *wire.Entry, acked replog.Members) {
 	if e == nil || !e.Answers {
 		return
@@ -195,7 +196,8 @@ func (o *Role) spareReplies(r *request.Call, e *wire.Entry, acked replog.Members
 	for member := range r.Each {
 		from := &member.From
 		direct := from.Origin.Node == from.Node && from.Origin.ID == from.Header.ID
-		if member.Write && direct && o.Port.Among(acked, from.Node) {
+		informed := o.Port.Among(acked, from.Node) && o.Alive(from.Node)
+		if member.Write && direct && informed {
 			member.Offer = (*spared)(o)
 		}
 	}

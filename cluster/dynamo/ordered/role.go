@@ -98,7 +98,7 @@ func (o *Role) Open() {
 	if o.Port.HoldsOwn() { // such an entry may have the next id of a stream
 		o.Disowned = o.Host.Now()
 	}
-	if o.Port.HasUnmerged() { // a closed partition has ignored the log's visits
+	if o.Port.HasUnmerged() || o.Port.IsListed() { // a closed partition has ignored the log's visits
 		o.retryAt = 1
 		o.Wake()
 	}

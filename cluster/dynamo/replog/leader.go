@@ -222,7 +222,7 @@ func (l *Log) sendFrames(now timing.Time) {
 	ld.released = max(ld.released, l.releasable(now))
 	for i := range l.peers {
 		p := &l.peers[i]
-		if !l.host.Peer(p.id).Alive {
+		if state := l.host.Peer(p.id); !state.Alive && !state.HeldDown { // a level may need a replica that is held down
 			continue
 		}
 		g := &p.progress

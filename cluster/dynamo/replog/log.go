@@ -210,6 +210,14 @@ func (l *Log) receiveReport(now timing.Time, p *peer, m *wire.Report) {
 	}
 }
 
+// PeersChanged makes the next Ready look at the state of the peers.
+func (l *Log) PeersChanged() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.checkAt = 0
+	l.wake()
+}
+
 // Durable says that all batches up to one are durable.
 func (l *Log) Durable(number uint64) {
 	l.mu.Lock()
@@ -252,7 +260,7 @@ func (l *Log) Ready(now timing.Time) *Ready {
 	l.woken = false
 	l.now, l.timer = now, l.checkAt
 	if now >= l.checkAt {
-		l.checkAt = now + CheckInterval
+		l.checkAt = now - now%CheckInterval + CheckInterval // all logs of an idle node wake together
 		l.timer = l.checkAt
 		l.checkPeers(now)
 	}

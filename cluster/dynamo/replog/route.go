@@ -14,6 +14,9 @@ import (
 // holds are the times for which a stand-in keeps the log. A takeover within the longest hold after the previous change doubles the time.
 var holds = backoff.Doubling[timing.Time]{First: 1000 * timing.Millisecond, Longest: 32_000 * timing.Millisecond}
 
+// linksTake is how long a node that has started, or was cut off, needs for its links to all replicas.
+const linksTake = 1000 * timing.Millisecond
+
 // succession is what a replica knows of the leaders.
 type succession struct {
 	known wire.Ballot   // the highest ballot that any replica is known to have promised
@@ -25,6 +28,10 @@ type succession struct {
 	wanted     bool        // a campaign is to begin
 	retryAt    timing.Time // but not before
 	unfitUntil timing.Time // this node's store has refused a batch
+
+	// Until all peers have been alive, and until linkedAt at most, a leader that seems down may only lack a link to this node.
+	linked   bool
+	linkedAt timing.Time
 }
 
 // leader returns the node that leads, or will.
@@ -58,6 +65,11 @@ func (s *succession) noteChange(now timing.Time, ofPrimary bool) {
 	s.changedAt = now
 }
 
+// holds reports whether a stand-in is new. A ballot that this node has heard of right after its start may be of any age.
+func (s *succession) holds(now timing.Time) bool {
+	return s.changedAt >= s.linkedAt && now < s.changedAt+s.hold
+}
+
 // Route returns the replica to which an operation should go that needs the leader. If that is this node, it must lead or campaign.
 // refused reports whether a replica has refused the operation.
 func (p *Port) Route(refused func(object.NodeID) bool) object.NodeID {
@@ -89,7 +101,7 @@ func (l *Log) route(now timing.Time, refused func(object.NodeID) bool) object.No
 	silent := !state.Alive || state.Overdue
 	switch {
 	case refused(leader) || leader == l.self:
-	case l.fit(now, leader) && leader != l.primary && now < s.changedAt+s.hold: // a stand-in that is only overdue
+	case l.fit(now, leader) && leader != l.primary && s.holds(now): // a stand-in that is only overdue
 		return leader
 	case silent && s.via != 0 && fits(s.via):
 		return s.via
@@ -146,7 +158,11 @@ func (l *Log) alivePeers() (count int) {
 
 // checkPeers lets a log have a leader even without operations, so that its tail is settled and weak writes find it.
 func (l *Log) checkPeers(now timing.Time) {
-	alive := l.alivePeers()
+	s, alive := &l.succession, l.alivePeers()
+	if alive < l.majority-1 || s.linkedAt == 0 {
+		s.linked, s.linkedAt = false, now+linksTake
+	}
+	s.linked = s.linked || alive == len(l.peers)
 	if alive < l.majority-1 {
 		l.resign()
 		l.failReads()
@@ -160,7 +176,8 @@ func (l *Log) checkPeers(now timing.Time) {
 	if f := &l.following; f.matched == 0 && l.promised.Node != 0 && l.host.Peer(l.promised.Node).Alive {
 		f.due = true // a candidate that has given up may not know of this promise
 	}
-	vacant := leader == l.self || !l.fit(now, leader)
+	knowsPeers := s.linked || now >= s.linkedAt
+	vacant := leader == l.self || knowsPeers && !l.fit(now, leader)
 	mayRecover := l.lost && alive == len(l.peers)
 	if mayRecover || vacant && l.route(now, noneRefused) == l.self {
 		l.succession.wanted = l.succession.wanted || l.campaign == nil

@@ -70,6 +70,11 @@ func (l *Log) cellKey(number uint32) []byte {
 	return binary.BigEndian.AppendUint32(l.headKey(), number)
 }
 
+// Span returns the keys of the rows of all logs.
+func Span() object.Span {
+	return object.Span{Lo: []byte{object.SpaceState, object.StateRegister, keyMarker}, Hi: []byte{object.SpaceState, object.StateRegister + 1}}
+}
+
 // span returns the keys of all rows of the log.
 func (l *Log) span() object.Span {
 	return object.Span{Lo: l.headKey(), Hi: append(l.cellKey(1<<32-1), 0)}
@@ -180,19 +185,17 @@ func (l *Log) unstoreAfter(index uint64) {
 	}
 }
 
-// Rewrite returns all rows of the log, for a store whose copy of them is damaged. The caller must store them in place of the damaged rows
-// before it calls Ready again.
+// Rewrite returns all rows of the log, for a store whose copy of them is damaged. The caller stores them in place of all rows in Span. The next
+// batch stores them too, so the log holds even if the caller fails.
 func (l *Log) Rewrite() []object.Write {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := &l.disk
+	d, span := &l.disk, l.span()
 	l.removeCells(0, len(d.cells))
-	d.writes, d.stored = nil, l.tail.base.Index
+	d.writes, d.stored = []object.Write{{Key: span.Lo, End: span.Hi}}, l.tail.base.Index
 	l.storeEntries()
-	rows := append(d.writes, l.headRow())
-	d.writes, d.headDue = nil, true // a batch has to prove them durable
-	d.syncDue = true
-	return rows
+	d.headDue, d.syncDue = true, true
+	return append(slices.Clone(d.writes[1:]), l.headRow())
 }
 
 // load reads the stored rows.
