@@ -31,6 +31,7 @@ type batch struct {
 	log    *logDriver // nil unless the batch is of a log
 	waiter *task      // is woken when the batch is durable; may be nil
 
+	entries   []*loggedEntry // of a log
 	vote      bool           // its step has received a decisive Accept
 	tentative []object.Write // rows that the spy has not seen yet
 }

@@ -83,7 +83,7 @@ func (n *node) scatterBacklog(r rng) {
 
 // checkUnharmed is I68: if hiccups and verdicts of lateness are the only faults, no command fails that runs as with default settings.
 func (w *world) checkUnharmed(rec *record) {
-	flush := rec.commands[0].verb == verbFlush
+	flush := rec.commands[0].verb == verbFlush && !w.ring.Logs() // a flush in a log is recovered like any entry
 	if timeout, ok := errors.AsType[*request.TimeoutError](rec.err); ok && flush && timeout.Progress != request.NotStarted && rec.finished-rec.invoked < w.plan.deadline*3/4 {
 		return // a real node repeats it
 	}

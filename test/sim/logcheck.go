@@ -3,12 +3,14 @@ package sim
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"math/bits"
 	"slices"
 
 	"github.com/rondokv/rondo/cluster/dynamo"
 	"github.com/rondokv/rondo/cluster/dynamo/replog"
+	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/wire"
@@ -48,7 +50,7 @@ type loggedEntry struct {
 	wire.LogEntry
 	at, after wire.Position
 	content   *wire.Entry // nil for an entry without data
-	holders   uint64      // bit by node: has stored it
+	holders   uint64      // bit by node: has had it on its disk
 	majority  int
 }
 
@@ -74,7 +76,7 @@ const (
 )
 
 // stored is I90: a position names one entry, and one entry before it. So two logs that share a position share all earlier entries.
-func (c *logChecks) stored(d *logDriver, r *replog.Ready) {
+func (c *logChecks) stored(d *logDriver, r *replog.Ready) (entries []*loggedEntry) {
 	w, h := c.w, c.of(d)
 	replaces := r.Sync && !d.Status().Lost
 	if replaces && h.damaged == d.node && h.healer != d {
@@ -91,7 +93,7 @@ func (c *logChecks) stored(d *logDriver, r *replog.Ready) {
 		s, err := wire.DecodeSegment(bytes.Clone(wr.Row[logPrefixLen : len(wr.Row)-checksumLen]))
 		if err != nil {
 			w.fail("I90 position", -1, "node %d stores a cell of log %d that cannot be read: %v", d.node.index, d.name(), err)
-			return
+			return nil
 		}
 		after := s.After
 		for _, e := range s.Entries {
@@ -104,10 +106,10 @@ func (c *logChecks) stored(d *logDriver, r *replog.Ready) {
 			if known.after != after || known.Time != e.Time || !bytes.Equal(known.Data, e.Data) {
 				w.fail("I90 position", -1, "node %d stores a second entry at %s of log %d", d.node.index, describePosition(at), d.name())
 			}
-			known.holders |= 1 << d.node.index
-			after = at
+			entries, after = append(entries, known), at
 		}
 	}
+	return entries
 }
 
 func (c *logChecks) add(d *logDriver, e *loggedEntry) *loggedEntry {
@@ -149,7 +151,7 @@ func (c *logChecks) entryWith(s object.Stamp) *loggedEntry {
 }
 
 // checkCommitted is I91. It is called when a row of an evaluation first reaches any store. A write at a majority level has an entry, and a
-// majority has stored every entry that is not eager. A power cut may take these copies again.
+// majority has durably stored every entry that is not eager. A power cut may take these copies again.
 func (c *logChecks) checkCommitted(rec *record, stamp object.Stamp) {
 	w, key := c.w, rec.commands[0].key
 	if !w.ring.Logs() || w.keys[key].replicas < 2 {
@@ -227,6 +229,13 @@ func (c *logChecks) checkSize(d *logDriver, s *replog.Status) {
 func (w *world) staysComplete() bool {
 	faultless := w.plan.profile == ProfileCalm && !w.plan.has(featureAudits)
 	return faultless && w.phase <= healing && !w.logs.strayed
+}
+
+// checkServed is a part of I12: with logs and without faults, no operation times out.
+func (w *world) checkServed(rec *record) {
+	if _, late := errors.AsType[*request.TimeoutError](rec.err); late && w.ring.Logs() && w.plan.profile == ProfileCalm {
+		w.fail("I12 answers", rec.commands[0].key, "nothing is wrong, yet %v", rec)
+	}
 }
 
 // mayStray reports whether an operation may store rows outside the log although nothing fails. That is a write at a local level in several

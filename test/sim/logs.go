@@ -167,8 +167,7 @@ func (d *logDriver) store(r *replog.Ready) {
 	w.trace.line(w.now, n.index, onApply, [3]uint64{uint64(d.name()), r.Batch, uint64(len(r.Writes))}, func() string {
 		return fmt.Sprintf("log, sync %t: %+v", r.Sync, d.Status())
 	})
-	n.batches = append(n.batches, batch{part: -1, number: r.Batch, commit: commit, sync: r.Sync, log: d})
-	w.logs.stored(d, r)
+	n.batches = append(n.batches, batch{part: -1, number: r.Batch, commit: commit, sync: r.Sync, log: d, entries: w.logs.stored(d, r)})
 	n.sync()
 	n.meetDoom()
 }

@@ -400,9 +400,12 @@ func (s *spy) inspect(n *node, b *batch, writes []object.Write) {
 	}
 }
 
-// inspectKept checks the tentative rows of batches that have reached the disk.
+// inspectKept checks the tentative rows of batches that have reached the disk, and counts their entries of logs.
 func (s *spy) inspectKept(n *node, batches []batch) {
 	for _, b := range batches {
 		s.look(n.w, n, b.tentative)
+		for _, e := range b.entries {
+			e.holders |= 1 << n.index
+		}
 	}
 }
