@@ -199,9 +199,7 @@ func (s *logSet) receive(from object.NodeID, ms []wire.Message) (others []wire.M
 	for _, m := range ms {
 		number := int(m.Head().Partition)
 		if !wire.IsOfLog(m) {
-			if delayed := s.delaysPage(from, m); !delayed {
-				others = append(others, m)
-			}
+			others = append(others, m)
 			continue
 		}
 		if at.present == 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/register"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
+	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/test/coretest"
 )
@@ -204,6 +205,12 @@ func (c commitAt) Wait() error {
 
 func testHotRounds(t *testing.T, replicas int) {
 	c := newLogCluster(t, replicas, func(o *Options) { o.Store, o.RepairInterval = slowCommits{o.Store.(*brittle)}, 10*time.Second })
+	for i, n := range c.nodes {
+		c.Attach(i, func(from object.NodeID, ms []wire.Message) {
+			<-time.After(200 * time.Microsecond) // a page waits for one round trip after the other
+			n.Receive(from, ms)
+		})
+	}
 	var writers sync.WaitGroup
 	end := time.Now().Add(20 * time.Second)
 	for i, level := range []quorum.Level{quorum.Quorum, quorum.One} {

@@ -28,6 +28,11 @@ func (p *Partition) OutOfSync() []object.NodeID {
 	return nodes
 }
 
+// LacksRows reports whether an owner is known to need a repair. Stray rows do not count: with local levels, a healthy partition always has them.
+func (p *Partition) LacksRows() bool {
+	return len(p.en.OutOfSync.Nodes) > 0 || p.en.Completeness.MayLackRows()
+}
+
 // Behind reports whether a node lacks writes from a time when it was down or impaired.
 func (p *Partition) Behind(id object.NodeID) bool { return p.hints.Behind(id) }
 

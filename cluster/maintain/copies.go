@@ -49,7 +49,7 @@ func (r *Repairer) localCopies() []byte {
 					flags |= copiesSlow
 				}
 			}
-			if len(p.Core().OutOfSync()) > 0 {
+			if p.Core().LacksRows() {
 				flags |= copiesOutOfSync
 			}
 			if len(p.Core().Lost()) > 0 {

@@ -335,6 +335,13 @@ func RowsIn(m peerwire.Message) (n int) {
 	if write, ok := m.(*peerwire.Write); ok {
 		return len(write.Rows)
 	}
+	if frame, ok := m.(*peerwire.Append); ok {
+		for _, logged := range frame.Entries {
+			if e, err := peerwire.DecodeEntry(logged.Data); err == nil { // an empty entry only marks a place
+				n += len(e.Rows)
+			}
+		}
+	}
 	if accept, ok := m.(*peerwire.Accept); ok && accept.Decisive {
 		for _, e := range accept.Entries {
 			n += len(e.Rows)

@@ -31,6 +31,9 @@ func testDatacenterSplit(t *testing.T, logs bool) {
 		for _, side := range sides {
 			timeLevels(c, c.NewClient("client", side[0]), keys)
 		}
+		if r, err := c.Node(0).Status(); err != nil || !r.Health.Settled() {
+			c.Failf("after writes at local levels, the status is %+v (%v)", r.Health, err)
+		}
 		repair := c.Split(sides[0], sides[1])
 		time.Sleep(3 * time.Second)
 		written := map[string][]string{}

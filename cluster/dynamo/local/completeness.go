@@ -84,6 +84,9 @@ func (c *Completeness) Incomplete() bool {
 	return c != nil && (c.HasStrays() || c.since != c.log.Breaks())
 }
 
+// MayLackRows reports whether the log has skipped or taken back entries since the latest proof.
+func (c *Completeness) MayLackRows() bool { return c != nil && c.since != c.log.Breaks() }
+
 // NoteRow is called when the batch changes a replicated row.
 func (c *Completeness) NoteRow() {
 	if c != nil && !c.Merging {

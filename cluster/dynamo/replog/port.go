@@ -297,23 +297,6 @@ func (p *Port) IsListed() bool {
 	return p.visited
 }
 
-// Latest returns the index of the partition's latest entry in the tail; 0 for none.
-func (p *Port) Latest() uint64 {
-	p.log.mu.Lock()
-	defer p.log.mu.Unlock()
-	if p.last <= p.log.tail.base.Index {
-		return 0
-	}
-	return p.last
-}
-
-// HasMerged reports whether this replica has merged all entries up to an index.
-func (p *Port) HasMerged(index uint64) bool {
-	p.log.mu.Lock()
-	defer p.log.mu.Unlock()
-	return index <= p.log.merges.done
-}
-
 // Breaks returns View.Breaks.
 func (p *Port) Breaks() object.HLC { return p.View().Breaks }
 
