@@ -473,6 +473,20 @@ func TestDamagedLogDoesNotVote(t *testing.T) {
 	w.mustRecover()
 }
 
+func TestAcceptDataLossGivesTheVoteBack(t *testing.T) {
+	w, a, b, c := beginThree(t, Limits{})
+	c.crash()
+	b.restartDamaged()
+	x := a.write()
+	w.pass(second)
+	w.expect(!a.has(x), "the log stands still while C is down")
+	b.acceptsLoss = true
+	b.restart()
+	w.mustSpread(x, a, b)
+	w.expect(!b.complete(), "B is incomplete")
+	w.mustRecover()
+}
+
 func TestTwoDamagedLogsOfFive(t *testing.T) {
 	w := begin(t, 5, Limits{})
 	x := w.replicas[0].write()

@@ -61,6 +61,7 @@ type replica struct {
 	// The history is synced up to synced, and was reported as durable up to flushed. Only a power cut takes the events between them.
 	synced, flushed int
 	damaged         bool // at any time so far
+	acceptsLoss     bool
 
 	frozen, stalled, refuses, stuck bool // the process, the syncs, the log's batches, and the merges
 	waiting                         []packet
@@ -136,7 +137,7 @@ func (r *replica) runs() bool { return r.Log != nil && !r.frozen }
 // start opens the log and the partitions.
 func (r *replica) start() {
 	r.life++
-	o := Options{Self: r.id, Inc: r.life, Host: r, Limits: r.w.limits}
+	o := Options{Self: r.id, Inc: r.life, Host: r, Limits: r.w.limits, AcceptDataLoss: r.acceptsLoss}
 	for _, member := range r.w.replicas {
 		o.Members = append(o.Members, member.id)
 	}
