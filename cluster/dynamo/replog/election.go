@@ -171,9 +171,8 @@ func (l *Log) ask(now timing.Time) {
 func (l *Log) giveUp(now timing.Time) {
 	s := &l.succession
 	if l.leading != nil || l.campaign != nil {
-		pause := timing.Time(l.host.Random() % uint64(longestBackoff))
-		s.retryAt = now + pause
-		l.checkAt += pause // the next check may begin a campaign too
+		s.retryAt = now + timing.Time(l.host.Random()%uint64(longestBackoff))
+		l.checkAt = min(l.checkAt, s.retryAt) // a rival whose checks always come first would win every race
 	}
 	if s.wanted {
 		s.wanted = false
