@@ -208,6 +208,8 @@
 // slots, no backups and no feed. The logs' batches share each node's disk with the batches of the partitions. A log runs, and each partition takes its
 // news, after a drawn delay. Under chaos, tails are often so small that followers skip and leaders refuse writes.
 //
+// I10 holds under all faults for every key that has only writes at QUORUM and no expiry, unless the disks are lazy. The groups at QUORUM have leases too.
+//
 // Duels aim at frames and promises. Most calm runs have all levels. The feature disks damages one replica of a log at a time, and the records of completeness. Both ledgers of a power run lie in one slot.
 //
 // # Rings that change

@@ -15,7 +15,8 @@ func (w *world) promisesOrder(key int) bool {
 	k := &w.plan.keys[key]
 	recovered := k.receipts && k.class == classText && !w.keys[key].lax && !w.plan.has(featureLazy)
 	if h := &w.keys[key]; w.ring.Logs() && k.class != classStrict {
-		return !h.lax && !w.plan.has(featureLazy) && !slices.ContainsFunc(h.touched, setsExpiry)
+		modelled := !slices.ContainsFunc(h.touched, setsExpiry) && !h.mixesTypes()
+		return modelled && !h.lax && !w.plan.has(featureLazy)
 	}
 	onePrimary := w.plan.profile != ProfileChaos && !(w.plan.judgesLate() && slices.ContainsFunc(w.keys[key].touched, storedUnacknowledged))
 	return onePrimary || k.class == classStrict || recovered
@@ -23,6 +24,14 @@ func (w *world) promisesOrder(key int) bool {
 
 // setsExpiry reports whether a command has written an expiry. The model of I10 has no clock, so I14 and I35 judge such keys.
 func setsExpiry(t touch) bool { return len(t.rec.ends[t.i]) > 0 }
+
+// mixesTypes reports whether a recipe has written a string to a key whose fields get blind writes. No real command writes a field into a string.
+func (k *keyHistory) mixesTypes() bool {
+	has := func(verbs ...verb) bool {
+		return slices.ContainsFunc(k.touched, func(t touch) bool { return slices.Contains(verbs, t.command().verb) })
+	}
+	return has(verbHSetBlind) && has(verbSet, verbGetSet)
+}
 
 // storedUnacknowledged reports whether a write at another level than QUORUM, ALL or LINEAR has missed its level. Its primary stores it first, so it may lie
 // beneath the transactions of a node that went around that primary.
@@ -49,7 +58,7 @@ func (w *world) checkLinear(key int) {
 		if t.rec.outcome == refused || t.rec.outcome != succeeded && (!t.rec.write || len(t.rec.evaluations) == 0) {
 			continue
 		}
-		if w.ring.Logs() && !t.rec.write && w.readNeed(t.rec, key) < w.majority(key) { // only writes make a key lax
+		if w.plan.logs.on && !t.rec.write && w.readNeed(t.rec, key) < w.majority(key) { // only writes make a key lax
 			continue
 		}
 		e := entry{touch: t, from: t.rec.invoked, to: t.rec.finished, known: t.rec.outcome == succeeded}
@@ -188,6 +197,9 @@ func (l *linear) run(m model, c *command, res *result) (model, bool) {
 	}
 	if res != nil && res.looked && !l.fits(&m, &res.saw) {
 		return m, false
+	}
+	if c.verb == verbGetSet && m.fields != [fields]uint64{} { // WRONGTYPE
+		return m, true
 	}
 	text := string(c.value(l.padded))
 	switch c.verb {
