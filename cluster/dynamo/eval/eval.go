@@ -258,6 +258,9 @@ func LeavesAtColdKey(r *request.Call, en *local.Env) bool {
 	if r.Write {
 		level = r.WriteLevel
 	}
+	if en.Place.Ring.Logs() { // a leader evaluates on its own rows, so the rehearsal must fetch them all
+		return false
+	}
 	return en.Opts.IsCold != nil && !en.Single && request.IsStrictMajority(level, en.Place.Most())
 }
 
