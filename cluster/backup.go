@@ -203,11 +203,8 @@ func (n *Node) OldestEntry(slot object.Slot) object.HLC {
 }
 
 // AppliedBefore returns a time before which this node has stored all writes that it has stamped or voted for, unless they were aborted.
-// It is 0 while a register is unreadable, and in a cluster with logs.
+// It is 0 while a register is unreadable.
 func (n *Node) AppliedBefore() object.HLC {
-	if n.Ring().Logs() {
-		return 0
-	}
 	before := n.clock.Read()
 	n.partitions.everyLocked(func(p *partition) {
 		if !p.open.Load() || p.core.RegisterLost() {

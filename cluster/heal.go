@@ -28,7 +28,6 @@ var (
 type healer struct {
 	view       *view.View
 	partitions partitionTable
-	logs       *logSet
 	store      ScrubStore
 	outbox     *outbox.Outbox
 	log        *slog.Logger
@@ -111,11 +110,10 @@ func (h *healer) healOutbox(span object.Span) (done bool, err error) {
 	return true, nil
 }
 
-// healState cuts out damaged registers, logs and purge watermarks, and stores them again from memory. The cores first fetch the registers that they
+// healState cuts out damaged registers and purge watermarks, and stores them again from memory. The cores first fetch the registers that they
 // could not read. After a crash in between, the span is still lost, so the registers are fetched again.
 func (h *healer) healState(span object.Span) (done bool, err error) {
 	defer lockAll(h.partitions)()
-	span = h.logs.widen(span)
 	var keep []object.Write
 	for i := range h.partitions {
 		switch core := h.partitions[i].core; {
@@ -127,9 +125,7 @@ func (h *healer) healState(span object.Span) (done bool, err error) {
 			keep = append(keep, slices.DeleteFunc(core.StateRows(), func(w object.Write) bool { return !span.Has(w.Key) })...)
 		}
 	}
-	logRows, thaw := h.logs.freeze(span)
-	defer thaw()
-	if err := h.store.Lose(span, append(keep, logRows...)); err != nil {
+	if err := h.store.Lose(span, keep); err != nil {
 		return false, err
 	}
 	commit, err := h.store.Regain(span)

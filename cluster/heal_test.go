@@ -117,7 +117,7 @@ func (b *brittle) Regain(span object.Span) (object.Commit, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.off = without(b.off, span)
-	return b.Apply(nil)
+	return nil, nil
 }
 
 func (b *brittle) Left() object.Rows { return leftRows{b.Locked, b} }

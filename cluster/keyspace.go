@@ -1,31 +1,12 @@
 package cluster
 
 import (
-	"slices"
-
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Keyspace returns the operations that count and list keys.
 func (n *Node) Keyspace() *keyspace.Keyspace { return n.keys }
-
-// awaitMerged implements keyspace.Options.AwaitMerged with a barrier at each slot.
-func (n *Node) awaitMerged(slots []object.Slot) error {
-	for window := range slices.Chunk(slots, barrierWindow) {
-		for try := 1; len(window) > 0; try++ {
-			failed := slices.DeleteFunc(n.runBarriers(window), func(c *Call) bool { return c.Err == nil })
-			window = nil
-			for _, c := range failed {
-				if try == barrierTries {
-					return c.Err
-				}
-				window = append(window, c.Slot)
-			}
-		}
-	}
-	return nil
-}
 
 // Tombstone implements keyspace.Partition.
 func (p *partition) Tombstone(db uint8) (object.Stamp, error) {

@@ -19,13 +19,7 @@ func (n *Node) newLateness() *health.Lateness {
 		Witnesses: func() []object.NodeID { return n.view.ReachableOthers(n.view.Others()) },
 		Distance:  func(id object.NodeID) timing.Time { return timing.Time(n.peers.Distance(id)) },
 		Busy:      func(id object.NodeID) bool { return n.busy.Until(id) > n.Time() },
-		OnOverdue: func(id object.NodeID) {
-			n.done.Go(func() {
-				n.log.Debug("a peer is late", "peer", id)
-				n.passOver(id)
-			})
-		},
-		Logs: n.Ring().Logs(),
+		OnOverdue: func(id object.NodeID) { n.done.Go(func() { n.passOver(id) }) },
 	})
 }
 
@@ -56,6 +50,7 @@ func (l watchedLinks) Send(to object.NodeID, m wire.Message) bool {
 
 // passOver lets the running operations go on without a peer whose answers are overdue.
 func (n *Node) passOver(id object.NodeID) {
+	n.log.Debug("a peer is late", "peer", id)
 	n.courier.GiveUp(id)
 	n.partitions.everyLocked(func(p *partition) {
 		if p.core.Busy() {

@@ -22,15 +22,7 @@ func (p *partition) applyLocked(ws []object.Write, freeing bool) (object.Commit,
 	if !p.meter.on {
 		return p.node.store.Apply(ws)
 	}
-	w := workOfWrites(ws)
-	p.workedLocked(w)
-	if p.meter.large != nil {
-		p.meter.large.Commit += w.Time()
-	}
-	return p.node.store.Apply(ws)
-}
-
-func workOfWrites(ws []object.Write) (w timing.Work) {
+	var w timing.Work
 	for i := range ws {
 		if object.IsBundle(ws[i]) {
 			rows, _ := object.BundleSize(ws[i].Row)
@@ -40,7 +32,11 @@ func workOfWrites(ws []object.Write) (w timing.Work) {
 		}
 		w.Bytes += len(ws[i].Row)
 	}
-	return w
+	p.workedLocked(w)
+	if p.meter.large != nil {
+		p.meter.large.Commit += w.Time()
+	}
+	return p.node.store.Apply(ws)
 }
 
 // meteredLocked returns fn, which also counts the rows of a scan.

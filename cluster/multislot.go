@@ -5,7 +5,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/operation/span"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/route"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -76,10 +75,6 @@ const (
 
 // startMulti is Node.Start for a call on several slots.
 func (c *Call) startMulti(now timing.Time, alone bool) {
-	if c.node.Ring().Logs() {
-		c.end(ring.ErrLogsSeveralSlots)
-		return
-	}
 	m := c.Multi
 	c.pending, m.path = true, c.Route.Path
 	if m.path != route.Joint && m.path != route.TwoPhase { // a program has left the choice to the node

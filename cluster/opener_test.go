@@ -29,7 +29,12 @@ func (s *coldDatabases) Get(dst, key []byte) ([]byte, error) {
 }
 
 func (c *testCluster) restartWith(i int, store Store) *Node {
-	return c.restart(i, withTier, func(o *Options) { o.Store = store })
+	c.Down[i].Store(true)
+	c.nodes[i].Close()
+	c.nodes[i] = c.newNode(i, withTier, func(o *Options) { o.Store, o.Inc = store, 1000 })
+	c.Attach(i, c.nodes[i].Receive)
+	c.Down[i].Store(false)
+	return c.nodes[i]
 }
 
 func openPartitionsOf(n *Node) (open int) {

@@ -117,7 +117,6 @@ func (n *Node) PeerDown(id object.NodeID) {
 	n.pubsub.Down(id)
 	n.courier.GiveUp(id)
 	n.lateness.Down(id)
-	n.logs.peerDown()
 	n.partitions.everyLocked(func(p *partition) {
 		if p.core.WaitsForPeers() {
 			n.commitWaiters.hand(p.stepLocked(n.Time(), nil, func(now timing.Time) { p.core.Unreachable(now, id) }))

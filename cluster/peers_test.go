@@ -28,12 +28,8 @@ type testCluster struct {
 }
 
 func newTestCluster(t *testing.T, nodes, replicas int, changes ...func(*Options)) *testCluster {
-	return newTestClusterOf(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: 512}, changes...)
-}
-
-func newTestClusterOf(t *testing.T, nodes int, o ring.Options, changes ...func(*Options)) *testCluster {
 	needVirtualTime(t)
-	c := &testCluster{Network: memnet.New(t, nodes, o), t: t}
+	c := &testCluster{Network: memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: 512}), t: t}
 	t.Cleanup(func() {
 		c.Close()
 		for _, n := range c.nodes {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/snapshot"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -25,9 +24,6 @@ func (n *Node) openSnapshots(ctx context.Context, o *Options) {
 
 // TakeSnapshot returns all keys of the cluster as they are now: see snapshot.Holder.Take.
 func (n *Node) TakeSnapshot(level quorum.Choice) (*snapshot.Reader, error) {
-	if n.Ring().Logs() {
-		return nil, ring.ErrLogsExport
-	}
 	if level.Level == quorum.Linear {
 		level.Level = quorum.Quorum
 	}

@@ -76,7 +76,6 @@ const Off = "off"
 // (derived from Listen); after it none is.
 type Config struct {
 	File string // path of the YAML file that was read; empty for none
-	Logs bool   // RONDO_LOGS=1, which is no setting: founders make a cluster with logs (docs/design/log.md)
 	Dir  string // data directory
 
 	Listen    string // cluster port: where clients connect

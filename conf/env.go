@@ -18,9 +18,6 @@ const (
 // targetPasswordEnv belongs to the commands that write to another server. Some of them also read the settings.
 const targetPasswordEnv = envPrefix + "TO_PASSWORD"
 
-// logsEnv sets Config.Logs. It is hidden from users.
-const logsEnv = envPrefix + "LOGS"
-
 // stray is a RONDO_ variable that names no setting. Images and applications have such variables, for example RONDO_VERSION and RONDO_URL.
 type stray struct{ variable, text string }
 
@@ -33,8 +30,8 @@ func readEnv(env []string) (values map[string]given, strays []stray) {
 	}
 	for _, kv := range env {
 		variable, text, _ := strings.Cut(kv, "=")
-		noSetting := slices.Contains([]string{fileEnv, logsEnv, AddrEnv, CACertEnv, targetPasswordEnv}, variable)
-		if !strings.HasPrefix(envSpelling(variable), envPrefix) || noSetting || serviceLink.MatchString(kv) {
+		ofTools := slices.Contains([]string{fileEnv, AddrEnv, CACertEnv, targetPasswordEnv}, variable)
+		if !strings.HasPrefix(envSpelling(variable), envPrefix) || ofTools || serviceLink.MatchString(kv) {
 			continue
 		}
 		if name, ok := names[variable]; ok {

@@ -105,12 +105,3 @@ func TestRefusalNamesTheSetting(t *testing.T) {
 		}
 	}
 }
-
-func TestLogsVariable(t *testing.T) {
-	for v, want := range map[string]bool{"RONDO_LOGS=1": true, "RONDO_LOGS=0": false, "RONDO_LOGS=": false} {
-		l, err := Load(nil, "", []string{v})
-		if err != nil || l.Logs != want || len(l.Ignored) > 0 {
-			t.Errorf("%s: logs %t, ignored %q, %v", v, l.Logs, l.Ignored, err)
-		}
-	}
-}

@@ -94,7 +94,7 @@ func Read(flags *pflag.FlagSet, file string, env []string) (Loaded, error) {
 		}
 	}
 	l := Loaded{Config: Default(), sources: map[string]string{}}
-	l.File, l.Logs = file, slices.Contains(env, logsEnv+"=1")
+	l.File = file
 	l.skipForeignName(fromEnv)
 	merged, err := merge(flags, fromEnv, fromFile)
 	if err != nil {

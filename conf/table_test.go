@@ -70,7 +70,7 @@ func TestEveryFieldHasOneSetting(t *testing.T) {
 	}
 	for i := range reflect.TypeFor[Config]().NumField() {
 		f := reflect.TypeFor[Config]().Field(i).Name
-		if got := changedBy[f]; len(got) != 1 && f != "File" && f != "Logs" {
+		if got := changedBy[f]; len(got) != 1 && f != "File" {
 			t.Errorf("field %s is set by %v; want one setting", f, got)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/rondokv/rondo/cluster/catalog"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/conf"
 	"github.com/rondokv/rondo/node/userlist"
 	"github.com/rondokv/rondo/server"
@@ -164,10 +163,6 @@ func (s *settings) Unset(names []string) error {
 // checkRingValue refuses a value that is valid, but that the running ring cannot safely change to.
 func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	now := s.current()
-	needsOutbox := row.Name == "feed.db" || row.Name == "backup.continuous"
-	if needsOutbox && value != row.Default() && s.ring.hasLogs() {
-		return ring.ErrLogsOutbox
-	}
 	if db, err := strconv.ParseUint(value, 10, 8); row.Name == "feed.db" && err == nil && int(db) != now.FeedDB {
 		return s.ring.checkFeed(uint8(db))
 	}

@@ -35,7 +35,7 @@ var _ topology.Source = (*membership)(nil)
 func newCharter(cfg conf.Config) founding.Charter {
 	c := founding.Charter{
 		Name: cfg.ClusterName, Founders: cfg.FounderList(), Replicas: cfg.Replicas, ByDC: cfg.CopiesByDC(),
-		Slots: cfg.PartitionSlots, Peers: cfg.PlacementPeers, Logs: cfg.Logs,
+		Slots: cfg.PartitionSlots, Peers: cfg.PlacementPeers,
 	}
 	slices.Sort(c.Founders)
 	if c.ByDC != nil {

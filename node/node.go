@@ -24,7 +24,6 @@ import (
 	"github.com/rondokv/rondo/cluster"
 	"github.com/rondokv/rondo/cluster/catalog"
 	"github.com/rondokv/rondo/cluster/dynamo"
-	"github.com/rondokv/rondo/cluster/dynamo/replog"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/keyspace/conflict"
 	"github.com/rondokv/rondo/cluster/keyspace/evict"
@@ -483,9 +482,6 @@ type Info struct {
 	// NeedsPassword and DefaultUserOff describe the default user that is in force, which may differ from that of Settings.
 	NeedsPassword, DefaultUserOff bool
 }
-
-// Logs is cluster.Node.Logs.
-func (n *Node) Logs() []replog.Status { return n.core.Logs() }
 
 // Info returns the addresses and the ring of the node.
 func (n *Node) Info() Info {

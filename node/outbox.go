@@ -39,9 +39,6 @@ type outboxRole struct {
 
 // prepare adds the outbox to the options of the core.
 func (r *outboxRole) prepare(cfg conf.Config, n *Node, o *cluster.Options) (err error) {
-	if now := n.settings.current(); n.hasLogs() && (now.FeedDB != 0 || now.BackupContinuous) {
-		return ring.ErrLogsOutbox
-	}
 	box, others := outbox.New(o.ID, o.Ceiling), o.Questions
 	o.Outbox, o.Questions = box, func(e *ask.Exchange) {
 		r.asks = e
@@ -138,9 +135,6 @@ func (r *outboxRole) close() {
 	}
 	r.running.Wait()
 }
-
-// hasLogs implements ringView.
-func (n *Node) hasLogs() bool { return n.members != nil && n.members.View().Ring.Logs() }
 
 // checkFeed implements ringView. A member that misses the setting would acknowledge writes without their events.
 func (n *Node) checkFeed(db uint8) error {

@@ -62,8 +62,6 @@ type ringView interface {
 	reachesAll() bool
 	// memberIDs returns the ids of all members, or only that of a standalone node.
 	memberIDs() []uint64
-	// hasLogs is ring.Ring.Logs.
-	hasLogs() bool
 	// checkFeed returns why the change feed cannot begin in a database. It may wait for other nodes.
 	checkFeed(db uint8) error
 }

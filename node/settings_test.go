@@ -25,8 +25,6 @@ func (*members) memberIDs() []uint64 { return []uint64{1} }
 
 func (*members) checkFeed(uint8) error { return nil }
 
-func (*members) hasLogs() bool { return false }
-
 func withCatalog(cfg conf.Config, records *catalog.Catalog) *settings {
 	return newSettings(cfg, settingsOptions{
 		log: slog.New(slog.DiscardHandler), level: new(slog.LevelVar), records: records, ring: new(members), source: conf.Loaded{}.Source,

@@ -124,10 +124,6 @@ func (b *blockingPop) first() bool {
 		if s.exec.Locate(keys).Several && !s.exec.Topology.Standalone() {
 			s.mode = plainMode // no node has all the keys, so MOVED cannot help
 			b.apart, b.bySlot = !b.linear && !command.OverLimit(op), s.exec.Splits(keys, true)
-			spans := !b.bySlot || b.awaited.Moves
-			if spans && s.srv.node.Ring().Logs() {
-				b.apart = false // the whole command runs, and is refused before it waits
-			}
 		}
 		if b.apart {
 			return b.popFirstOf(indexes(len(b.awaited.Keys)))

@@ -129,7 +129,7 @@ func New(o Options) (*Server, error) {
 	s.executors = executor.NewShared(executor.Options{
 		Node: o.Node, Layout: o.Layout, Hints: o.Scripts.Habits(), Events: s.events, Gate: s.gate, RemoteGate: s.remoteGate, Expirer: o.Node.Expirer(),
 		HasRoom: o.HasRoom, StoreError: o.StoreError, Now: s.conns.Now, Totals: &s.totals, Levels: &s.levels, Log: o.Logger,
-		StoodStill: o.Node.StoodStill, Tracker: s.tracker, Logs: o.Node.Ring().Logs(),
+		StoodStill: o.Node.StoodStill, Tracker: s.tracker,
 	})
 	s.info = info.New(s.infoSources())
 	s.openUsers()

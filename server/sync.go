@@ -11,7 +11,6 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/snapshot"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -45,8 +44,6 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 		return s.refuseExport(actionlog.Denied, errExportKeys)
 	case s.out.box.IsOpen() || s.feed != nil: // their messages would end up in the file
 		return s.refuseExport(actionlog.Failed, errExportPushes)
-	case s.srv.node.Ring().Logs() && s.exportsSnapshot():
-		return s.refuseExport(actionlog.Failed, resp.Error(s.nodeError(ring.ErrLogsExport).Str))
 	}
 	defer s.srv.exports.Add(-1)
 	if s.srv.exports.Add(1) > maxExports {

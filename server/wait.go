@@ -76,8 +76,6 @@ func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	switch {
 	case log == nil:
 		return resp.NotSupported("waitaof", "this node has no log").Value()
-	case s.srv.node.Ring().Logs(): // a takeover may drop an entry that only a minority has synced
-		return s.nodeError(ring.ErrLogsWaitAOF)
 	case alone && (log.flush == nil || (w.local == 1 || w.replicas > 0 && listed > 0) && log.sync() == nil):
 		return reply(1, listed)
 	case alone:

@@ -81,12 +81,8 @@ func (r *Runner) Close() {
 	r.done.Wait()
 }
 
-// CheckRing refuses a backup while the ring is being changed, and in a cluster with logs. The refusal counts as a failed backup.
+// CheckRing refuses a backup while the ring is being changed. The refusal counts as a failed backup.
 func (r *Runner) CheckRing() error {
-	if r.hasLogs() {
-		r.history.failed()
-		return ring.ErrLogsBackup
-	}
 	if m := r.ringMember(); m == nil || m.View().Document.Stage == ring.Stable {
 		return nil
 	}
@@ -139,11 +135,6 @@ func (r *Runner) ringMember() *member.Membership {
 	return nil
 }
 
-func (r *Runner) hasLogs() bool {
-	m := r.ringMember()
-	return m != nil && m.View().Ring.Logs()
-}
-
 // now returns the cluster's time. While the node starts, it returns the wall clock.
 func (r *Runner) now() time.Time {
 	if core := r.node.Serving(); core != nil {
@@ -172,9 +163,6 @@ func inProgressError(name string) error {
 
 // beginBackup begins a backup of this node, unless one is being made. paused is nil for a backup that only runs barriers.
 func (r *Runner) beginBackup(req adminapi.BackupRequest, paused *pausedBackup) error {
-	if r.hasLogs() {
-		return ring.ErrLogsBackup
-	}
 	name := req.Name
 	if err := backup.CheckName(name); err != nil {
 		return err

@@ -180,8 +180,6 @@ func (r *Restorer) take(o order) error {
 		return errors.New("the node is starting")
 	case r.closed || line.Stage == adminapi.RestoreSwitching:
 		return errors.New("the node is stopping")
-	case core.Ring().Logs():
-		return ring.ErrLogsBackup
 	case o.Step == stepProbe:
 		return r.allows(o)
 	case o.Step == stepPrepare || o.Step == stepMerge || o.Step == stepReplay:

@@ -8,6 +8,7 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
+	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -130,7 +131,7 @@ func (a *Assembly) Events() ([]outbox.Event, error) {
 func (a *Assembly) Frees() bool { return !a.r.Exec.AddsData() }
 
 // NeedsSync returns wire.Commit.Sync for all entries of the last evaluation.
-func (a *Assembly) NeedsSync() bool { return eval.NeedsSync(a.r, a.opts) }
+func (a *Assembly) NeedsSync() bool { return txn.NeedsSync(a.r, a.opts) }
 
 // omitsString reports whether the entry of a written key can do without its string. The lock has left a lent string on a majority.
 func (a *Assembly) omitsString(r *object.KeyRow) bool {

@@ -54,17 +54,11 @@ func (p *Partition) Open() error {
 	p.dispatch.closed, p.fast.state = closureOf(err), unjudged
 	if err != nil { // no role may act on a part of the state
 		p.voter, en.Votes, p.hints = txn.NewVoter(en, &p.dispatch.forwarder), false, hint.NewStore(en)
-		if o := p.dispatch.ordered; o != nil { // it may have stray rows, or lack rows
-			o.Port.SetComplete(true, 0)
-		}
 		return err
 	}
 	p.permission.losePermissions(en.Place.IDs)
 	p.transfers.Plan()
 	en.Record.Open()
-	if p.dispatch.ordered != nil {
-		p.dispatch.ordered.Open()
-	}
 	return nil
 }
 
@@ -81,7 +75,7 @@ func (dp *dispatcher) beginClosed(now timing.Time, r *request.Call) {
 		if !r.RefusedBy(self) {
 			r.Refusers = append(r.Refusers, self)
 		}
-		if first := dp.choose(r); first >= 0 && first != dp.Place.Self {
+		if first := dp.choose(r); first >= 0 {
 			dp.forwarder.forward(now, r, dp.Place.IDs[first])
 		} else {
 			dp.unavailable(r)

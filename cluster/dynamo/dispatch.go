@@ -1,13 +1,10 @@
 package dynamo
 
 import (
-	"slices"
-
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/coord"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
-	"github.com/rondokv/rondo/cluster/dynamo/ordered"
 	"github.com/rondokv/rondo/cluster/dynamo/request"
 	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -27,7 +24,6 @@ type dispatcher struct {
 	coord      coord.Coordinator
 	voter      *txn.Voter
 	txns       transactions
-	ordered    *ordered.Role // nil unless the partition has a log, which then takes the place of txns and the permission
 }
 
 func (dp *dispatcher) begin(now timing.Time, r *request.Call) {
@@ -53,9 +49,6 @@ func (dp *dispatcher) begin(now timing.Time, r *request.Call) {
 	r.Write = r.Write || reads.Frequency // a write that changes nothing is a read at the primary
 	if dp.Votes && dp.voter.IsLost() {
 		dp.forwarder.refuseHere(now, r, txn.ErrRegisterLost)
-		return
-	}
-	if begun := dp.Place.Ring.Logs() && dp.beginWithLogs(now, r, &reads); begun {
 		return
 	}
 	if !r.AtPrimary() && dp.Place.Leads() && (!passesRead(dp.Env, r) || dp.choose(r) == dp.Place.Self) {
@@ -102,9 +95,6 @@ func (dp *dispatcher) returns(r *request.Call, first int) bool {
 // choose returns which replica is to run an operation, -1 when none is alive: of a write the primary, but at the local
 // levels the first in the client's datacenter, so that nobody waits for another one; of a read the first in this node's.
 func (dp *dispatcher) choose(r *request.Call) int {
-	if dp.ordered != nil && r.InRegister() {
-		return slices.Index(dp.Place.IDs, dp.leaderFor(r))
-	}
 	dc, level := dp.OwnDC(), r.ReadLevel.Level
 	usable := func(i int) bool { return !(local.Reserve{Env: dp.Env}).Avoids(r, dp.Place.IDs[i]) }
 	if r.AtPrimary() {
@@ -188,9 +178,7 @@ func (dp *dispatcher) runWrite(now timing.Time, r *request.Call, reads *object.R
 // runAsOwner starts a request at this node, although another node would be chosen.
 func (dp *dispatcher) runAsOwner(now timing.Time, r *request.Call) {
 	reads := r.Reads()
-	if dp.ordered != nil && ordered.Needs(dp.Env, r, &reads) {
-		dp.takeOver(now, r, &reads)
-	} else if r.AtPrimary() {
+	if r.AtPrimary() {
 		dp.runPrimary(now, r, &reads)
 	} else {
 		plain{dp}.read(now, r, &reads, local.FromData)
@@ -256,8 +244,7 @@ func (dp *dispatcher) BeginAgain(now timing.Time, op *inflight.Op) {
 		dp.ops.Dissolve(r.Members)
 		return
 	}
-	waitedWeakly := r.Weak != request.NotWaited && waited
-	if waitedWeakly && dp.txns.exist() && !dp.txns.MayLead() {
+	if r.Weak != request.NotWaited && waited && !dp.txns.MayLead() {
 		r.Reroute(route.NoMajority)
 	}
 	dp.begun-- // it was counted when it was begun

@@ -53,9 +53,6 @@ const (
 
 func judge(p *Partition) (calmness, object.HLC) {
 	en, dp, pm := &p.en, &p.dispatch, &p.permission
-	if en.Place.Ring.Logs() {
-		return notCalm, 0
-	}
 	if en.Single || dp.ops.All.Len() > 0 || dp.closed != notClosed || en.HalfLoaded || en.Lost.Any() {
 		return notCalm, 0
 	}

@@ -40,7 +40,7 @@ func (fw *forwarder) forwardTo(now timing.Time, op *inflight.Op, to object.NodeI
 	op.Forward.NoteNode(to, fw.Place.Ring.Epoch())
 	m := &wire.Forward{Header: fw.Out.Header(op.ID, op.Budget(now))}
 	describeRequest(m, r)
-	m.Relay, m.Declined = fw.asksRelay(r, to), fw.ordered != nil && fw.ordered.Port.HasHighestBallot()
+	m.Relay = fw.asksRelay(r, to)
 	if r.Write {
 		limitAt := now + setLimit(r, m, fw.Env)
 		op.Forward.NoteWrite(m, now, limitAt)
@@ -106,7 +106,6 @@ func forwardedCall(from object.NodeID, m *wire.Forward, op request.Op) *request.
 	r := request.CallOf(new(request.Request))
 	describeForwarded(r.Request, m, op)
 	r.From = request.ForwardedBy{Node: from, Header: m.Header, Limit: m.Limit, Origin: m.Origin, Try: m.Try, Relay: m.Relay, Register: m.Register}
-	r.From.Declined = m.Declined
 	return r
 }
 
@@ -227,9 +226,6 @@ func (fw *forwarder) withdraw(now timing.Time, op *inflight.Op) {
 	r := op.Req
 	repeatable := op.Forward.Repeatable && !r.Repeats()
 	recovered := repeatable && r.Recovers && fw.Place.NeedsPermission(r) && txn.MajorityMeets(r.WriteLevel.Level)
-	if fw.ordered != nil && r.From.Node != 0 { // the client's node has no verdict on that leader, and can repeat the write only after an answer
-		recovered = op.Forward.Repeatable && txn.MajorityMeets(r.WriteLevel.Level)
-	}
 	switch {
 	case !r.Write && r.SpanStep() == nil:
 		fw.dispatcher.BeginAgain(now, op)
@@ -299,9 +295,6 @@ func (fw *forwarder) relays(now timing.Time, r *request.Call, first int) bool {
 
 // asksRelay reports whether a transaction goes to an owner only because this node cannot reach the earlier owners.
 func (fw *forwarder) asksRelay(r *request.Call, to object.NodeID) bool {
-	if fw.Place.Ring.Logs() {
-		return fw.Place.Owns(r.From.Node) // see passOn
-	}
 	at := slices.Index(fw.Place.IDs, to)
 	if at <= 0 || !r.MayRelay() {
 		return false

@@ -97,7 +97,7 @@ func (p *Partition) connect() {
 
 // replica returns the role that answers coordinators. It has no state, so an idle partition does not keep it.
 func (p *Partition) replica() *replica {
-	return &replica{Env: &p.en, ops: &p.dispatch.ops, hints: &p.hints, transfers: &p.transfers, voter: &p.voter, ordered: p.dispatch.ordered}
+	return &replica{Env: &p.en, ops: &p.dispatch.ops, hints: &p.hints, transfers: &p.transfers, voter: &p.voter}
 }
 
 // DatabaseTombstone returns the tombstone of a database, as stored.
@@ -152,9 +152,6 @@ func (p *Partition) busyBesideTable() bool {
 // AtRest reports whether the partition's readable data rows are all that this node has of it: there are no operations, unfinished entries, hints or lost rows.
 // Flushes add no keys, and do not count. Otherwise concurrent flushes would keep each other busy in empty partitions.
 func (p *Partition) AtRest() bool {
-	if o := p.dispatch.ordered; o != nil && o.Port.HasUnmerged() {
-		return false
-	}
 	return p.dispatch.ops.All.OnlyFlushes() && !p.busyBesideTable() && p.OldestEntry() == 0 && p.hints.Empty() && !p.en.Lost.Any() && !p.voter.IsLost()
 }
 
@@ -221,7 +218,7 @@ func (p *Partition) StateRows() (ws []object.Write) {
 	if m := &p.en.Mark; *m != (local.Mark{}) {
 		ws = append(ws, object.Write{Key: local.AppendMarkKey(nil, p.en.Place.FirstSlot), Row: m.AppendRow(nil)})
 	}
-	return slices.Concat(ws, p.voter.Rows(), p.en.Completeness.Rows())
+	return append(ws, p.voter.Rows()...)
 }
 
 // StateSpan returns the engine keys of the StateRows of all partitions.

@@ -60,7 +60,7 @@ func (pl plain) beginWrite(now timing.Time, op *inflight.Op) error {
 		pl.Opts.WeakWrite()
 	}
 	if op.Blind && pl.Place.NeedsPermission(r) && !pl.mayOffer(op) {
-		pl.divert(now, op, route.Locked)
+		pl.txns.need().Divert(now, op, route.Locked)
 		return nil
 	}
 	if gathersSiblings(pl.Env, r, &op.Reads) {
@@ -110,7 +110,7 @@ func (pl plain) gather(now timing.Time, op *inflight.Op, level quorum.Choice) er
 		return err
 	}
 	if pl.meetsTransaction(op) {
-		pl.divert(now, op, route.Locked)
+		pl.txns.need().Divert(now, op, route.Locked)
 		return nil
 	}
 	if err := eval.Load(op.Req, pl.Env, &op.Reads, op.From); err != nil {
@@ -125,20 +125,13 @@ func (pl plain) Execute(now timing.Time, op *inflight.Op) error {
 	switch {
 	case ended:
 	case op.Write && pl.meetsTransaction(op), !op.Write && pl.refusesOwnRead(op):
-		pl.divert(now, op, route.Locked)
+		pl.txns.need().Divert(now, op, route.Locked)
 	case !op.Write && op.Gather.Rows != nil && len(op.Reads.Keys) > 1 && guardOf(pl.Env, op) == wire.GuardEntries:
-		pl.divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
+		pl.txns.need().Divert(now, op, route.ReplicasDiffer) // a repair may have brought a replica a part of a transaction
 	default:
 		return pl.coord.Apply(now, op)
 	}
 	return nil
-}
-
-// divert begins the operation again as a transaction.
-func (pl plain) divert(now timing.Time, op *inflight.Op, why route.Reason) {
-	pl.Stats.Diverted++
-	op.Req.Reroute(why)
-	pl.dispatcher.BeginAgain(now, op)
 }
 
 // refusesOwnRead reports whether this node would now refuse the Read that it has sent. The evaluation loads its rows again, and they may
@@ -156,7 +149,7 @@ func (pl plain) Locked(now timing.Time, op *inflight.Op) {
 	case op.Phase == inflight.Gathering && op.Flush:
 		tx.AwaitBallot(now, op)
 	case op.Phase == inflight.Gathering:
-		pl.divert(now, op, route.Locked)
+		tx.Divert(now, op, route.Locked)
 	case op.Write && pl.voter.Follows(pl.Opts.ID) && pl.permission.Undisputed():
 		tx.Reminded(pl.Opts.ID)
 	}
@@ -195,9 +188,6 @@ func meetsMajority(op *inflight.Op, pl *local.Placement) bool {
 //
 // A write below QUORUM waits only for this node's own transactions: see txn/turn.go.
 func (pl plain) meetsTransaction(op *inflight.Op) bool {
-	if pl.ordered != nil {
-		return op.Write && op.From == local.FromData && pl.ordered.HoldsUp(op)
-	}
 	if !pl.voter.Exists() && !pl.txns.exist() && len(pl.ops.Offered) == 0 || op.From == local.FromHints {
 		return false
 	}

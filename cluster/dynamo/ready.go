@@ -97,9 +97,6 @@ func (p *Partition) Release() {
 	if w := p.en.Out.Undo.Receipted; w != nil {
 		p.en.KeepReceipt(w)
 	}
-	if p.en.Out.Undo.Merged {
-		p.dispatch.ordered.Stored()
-	}
 	m := p.mem
 	local.Empty(&m.ready.Events)
 	m.ready, m.parsed = Ready{Events: m.ready.Events}, nil
@@ -126,7 +123,7 @@ func (p *Partition) MayUseReserve() bool { return p.en.MayUseReserve() }
 // Refused takes back what the step did because the store refused its writes: nothing was stored. Another owner runs the step's
 // operation if it can. The exception is an err that wraps object.ErrMayBeStored.
 func (p *Partition) Refused(err error) {
-	if u := &p.en.Out.Undo; u.Decided == nil && !u.Merged { // a decided write has happened, whatever this store says
+	if p.en.Out.Undo.Decided == nil { // a decided write has happened, whatever this store says
 		local.Empty(&p.en.Out.Ready.Stored)
 	}
 	if !p.en.Out.Step.Batch {
@@ -142,9 +139,6 @@ func (p *Partition) Refused(err error) {
 		undo.Result.Done = false
 	}
 	switch {
-	case undo.Merged:
-		undo.Merged = false
-		p.dispatch.ordered.Refused()
 	case undo.Audit: // the record is as before, and the next pass or sweep repeats the work
 		p.en.Audits.Failures++
 	case undo.Round != 0: // no owner may hold a version that the leader's own acceptor lacks

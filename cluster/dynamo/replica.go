@@ -9,7 +9,6 @@ import (
 	"github.com/rondokv/rondo/cluster/dynamo/hint"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
-	"github.com/rondokv/rondo/cluster/dynamo/ordered"
 	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/dynamo/txn"
 	"github.com/rondokv/rondo/cluster/rows"
@@ -24,7 +23,6 @@ type replica struct {
 	hints     *hint.Store
 	transfers *transfer.Transfers
 	voter     *txn.Voter
-	ordered   *ordered.Role // nil without a log
 }
 
 // receiveRead answers with what differs from the asker's.
@@ -47,12 +45,6 @@ func (rp *replica) receiveRead(from object.NodeID, m *wire.Read) {
 	if rp.voter.Refuses(from, m, refs) {
 		rp.Out.Reject(from, m, wire.StatusLocked)
 		return
-	}
-	if rp.ordered != nil && m.Guard == wire.GuardBallot {
-		if status := rp.ordered.AdmitGather(m.Ballot); status != wire.StatusOK {
-			rp.Out.Reject(from, m, status)
-			return
-		}
 	}
 	if src == local.FromData && rp.transfers.AwaitsCopy() {
 		rp.Out.Reject(from, m, wire.StatusNotCopied)

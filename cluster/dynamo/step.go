@@ -139,7 +139,6 @@ func (p *Partition) Receive(now timing.Time, from object.NodeID, m wire.Message)
 		transfer.NewSource(&p.en).ReceiveFetch(from, m)
 	case *wire.Fetched:
 		taken := p.dispatch.coord.Syncs.Receive(now, from, m)
-		taken = taken || p.dispatch.ordered != nil && p.dispatch.ordered.DelaysPage(from, m)
 		if !taken {
 			p.transfers.ReceiveFetched(now, from, m)
 		}
@@ -333,9 +332,6 @@ func (p *Partition) setTimer() {
 	if p.dispatch.txns.exist() {
 		p.dispatch.txns.Wake()
 	}
-	if p.dispatch.ordered != nil {
-		p.dispatch.ordered.Wake()
-	}
 }
 
 // Tick does what the time has come for.
@@ -350,9 +346,6 @@ func (p *Partition) Tick(now timing.Time) {
 	}
 	if p.dispatch.txns.exist() {
 		p.dispatch.txns.Tick(now)
-	}
-	if p.dispatch.ordered != nil && p.dispatch.closed == notClosed {
-		p.dispatch.ordered.Tick(now)
 	}
 	p.transfers.Tick(now)
 	p.dispatch.coord.Syncs.Tick(now)
@@ -403,8 +396,6 @@ func (p *Partition) doWorks(now timing.Time) {
 			p.permission.cannotAsk(w.Node)
 		case local.WorkTransactions:
 			p.dispatch.txns.Step(now)
-		case local.WorkOrdered:
-			p.dispatch.ordered.Step(now)
 		case local.WorkDecide:
 			p.voter.Decide(now)
 		case local.WorkAudit:

@@ -18,20 +18,7 @@ func (p *Partition) HasBacklog() bool { return p.hints.HasBacklog() }
 
 // OutOfSync returns the nodes that lack rows of the partition of which this node keeps no hint, since it was started: it takes a
 // comparison of all rows to bring them in sync.
-//
-// An incomplete partition of a log lists this node.
-func (p *Partition) OutOfSync() []object.NodeID {
-	nodes := slices.Clone(p.en.OutOfSync.Nodes)
-	if self := p.en.Opts.ID; p.en.Completeness.Incomplete() && !slices.Contains(nodes, self) {
-		nodes = append(nodes, self)
-	}
-	return nodes
-}
-
-// LacksRows reports whether an owner is known to need a repair. Stray rows do not count: with local levels, a healthy partition always has them.
-func (p *Partition) LacksRows() bool {
-	return len(p.en.OutOfSync.Nodes) > 0 || p.en.Completeness.MayLackRows()
-}
+func (p *Partition) OutOfSync() []object.NodeID { return slices.Clone(p.en.OutOfSync.Nodes) }
 
 // Behind reports whether a node lacks writes from a time when it was down or impaired.
 func (p *Partition) Behind(id object.NodeID) bool { return p.hints.Behind(id) }

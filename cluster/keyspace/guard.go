@@ -76,16 +76,3 @@ func (g guard) awaitTransactions(registers Registers, slots []uint64) (unsure ma
 	}
 	return unsure
 }
-
-// awaitLogs lets a listing at a majority level see all writes that were answered before it began. A replica's rows may lack committed entries.
-func (r Reader) awaitLogs(slots slotRange) error {
-	current := r.keys.o.Ring()
-	if !current.Logs() || current.Replicas() == 1 || !r.level.Level.ReadsMajority(current.Replicas(), current) {
-		return nil
-	}
-	var partitions []object.Slot
-	for slot := slots.first; slot < slots.end; slot = partitionEnd(current, slot) {
-		partitions = append(partitions, object.Slot(slot))
-	}
-	return r.keys.o.AwaitMerged(partitions)
-}

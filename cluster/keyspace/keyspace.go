@@ -56,8 +56,6 @@ type Options struct {
 	Asks *ask.Exchange
 
 	Registers Registers
-	// AwaitMerged returns once a majority has merged the earlier entries of the partitions of some slots. A ring with logs uses it in place of Registers.
-	AwaitMerged func([]object.Slot) error
 	// Busy reports whether any member has worked on a large operation within a time.
 	Busy func(within time.Duration) bool
 }

@@ -58,11 +58,6 @@ func (r Reader) clientMap() ClientMap {
 // In the scopes Own and OwnInDatacenter, that holds for the scans of all nodes together. While a node is down, and after the ring has
 // changed, a scan also lists slots of other nodes.
 func (r Reader) Scan(scope Scope, db uint8, cursor uint64, count int, fn func(name []byte, t object.Type)) (next uint64, err error) {
-	if cursor == 0 { // a scan may miss the writes after its first page
-		if err := r.awaitLogs(slotRange{0, object.SlotCount}); err != nil {
-			return 0, err
-		}
-	}
 	position, b := splitCursor(cursor)
 	x := extent{db: db, cursor: position, end: object.SlotCount, count: count}
 	// A standalone node may be the last node of a cluster, or become the first, during the scan.
@@ -103,9 +98,6 @@ const keysChunk = 1000
 
 // Keys calls fn with every living key until fn returns false. name is valid during fn only.
 func (r Reader) Keys(scope Scope, db uint8, fn func(name []byte) bool) error {
-	if err := r.awaitLogs(slotRange{0, object.SlotCount}); err != nil {
-		return err
-	}
 	return r.each(scope, extent{db: db, end: object.SlotCount, count: keysChunk}, fn)
 }
 
@@ -134,9 +126,6 @@ func (r Reader) Size(scope Scope, db uint8) (int64, error) {
 			return 0, err
 		}
 		return r.keys.o.Counts.Keys(db), nil
-	}
-	if err := r.awaitLogs(slotRange{0, object.SlotCount}); err != nil {
-		return 0, err
 	}
 	v, covers := r.keys.view(), r.coverageOf(scope)
 	partitions := make([]slotRange, 0, v.Partitions())
@@ -175,9 +164,6 @@ const randomTries = 8
 // RandomKey returns a living key; false when there is none. It draws a node, then one of its slots by the number of their keys, then a key hash.
 // If that finds no key, it returns the first one.
 func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err error) {
-	if err := r.awaitLogs(slotRange{0, object.SlotCount}); err != nil {
-		return nil, false, err
-	}
 	take := func(key []byte) bool {
 		if !ok {
 			name, ok = bytes.Clone(key), true
@@ -211,9 +197,6 @@ func (r Reader) SlotSize(slot object.Slot) (int64, error) {
 	if r.readsLocally(slot) {
 		return r.keys.SlotSize(slot)
 	}
-	if err := r.awaitLogs(slotRange{uint64(slot), uint64(slot) + 1}); err != nil {
-		return 0, err
-	}
 	return r.count(newCensus(r, r.keys.view(), 0), []slotRange{{uint64(slot), uint64(slot) + 1}})
 }
 
@@ -221,9 +204,6 @@ func (r Reader) SlotSize(slot object.Slot) (int64, error) {
 func (r Reader) SlotKeys(slot object.Slot, limit int) (names [][]byte, err error) {
 	if limit <= 0 || r.readsLocally(slot) {
 		return r.keys.SlotKeys(slot, limit)
-	}
-	if err := r.awaitLogs(slotRange{uint64(slot), uint64(slot) + 1}); err != nil {
-		return nil, err
 	}
 	x := extent{cursor: cursorAt(uint64(slot)), end: uint64(slot) + 1, count: min(limit, keysChunk)}
 	err = r.each(All, x, func(name []byte) bool {

@@ -31,7 +31,7 @@ type voterTable struct {
 
 func newElectorate(r Reader, v view) *electorate {
 	e := &electorate{view: v, self: r.keys.o.ID, level: r.level, guard: guard{epoch: v.Epoch()}}
-	if r.level.Level.ReadsMajority(v.Replicas(), v) && !v.Logs() {
+	if r.level.Level.ReadsMajority(v.Replicas(), v) {
 		e.guard.began = r.keys.o.Now()
 	}
 	t := r.keys.voters.Load()

@@ -49,7 +49,7 @@ func (r *Repairer) localCopies() []byte {
 					flags |= copiesSlow
 				}
 			}
-			if p.Core().LacksRows() {
+			if len(p.Core().OutOfSync()) > 0 {
 				flags |= copiesOutOfSync
 			}
 			if len(p.Core().Lost()) > 0 {

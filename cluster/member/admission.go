@@ -80,7 +80,7 @@ func refusalOf(m peer.Mismatch) error {
 	}
 }
 
-// fitsMembers returns an error if a member refuses this node's logins or has logs, or this node would look for keys in other slots than the members do.
+// fitsMembers returns an error if a member refuses this node's logins, or this node would look for keys in other slots than the members do.
 func (m *Membership) fitsMembers(v gossip.View) error {
 	self, _ := v.Get(m.self)
 	for g := range v.All() {
@@ -89,9 +89,6 @@ func (m *Membership) fitsMembers(v gossip.View) error {
 		}
 		if err := refusalOf(m.links.Load().Mismatch(g.ID)); err != nil {
 			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), err)
-		}
-		if founding.ConfigHash(g.RingHash).Logs() {
-			return fmt.Errorf("cannot join the ring of node %s: %w", HexID(g.ID), ring.ErrLogsChange)
 		}
 		if g.Up() && g.OneSlot != m.meta.OneSlot {
 			return fmt.Errorf("setting databases.one-slot: node %s of the ring has another value: give this node the same", HexID(g.ID))

@@ -70,7 +70,7 @@ func (r *Rows) addMessage(m wire.Message, to request.Parser) {
 	case *wire.Accept:
 		r.follow(register)
 		for _, e := range m.Entries {
-			r.AddEntry(e)
+			r.addMerged(e.Slot, e.Rows, wire.ReasonClient)
 		}
 	case *wire.Forward:
 		r.addForward(m, to)
@@ -123,9 +123,6 @@ func (r *Rows) AddRepaired(keys [][]byte, strings bool) {
 		}
 	}
 }
-
-// AddEntry adds the stored rows into which an entry is merged.
-func (r *Rows) AddEntry(e *wire.Entry) { r.addMerged(e.Slot, e.Rows, wire.ReasonClient) }
 
 // addMerged adds the stored rows into which some rows are merged.
 func (r *Rows) addMerged(slot object.Slot, rows []wire.Row, why wire.Reason) {

@@ -13,9 +13,7 @@ func Build(members []Node, o Options) (*Ring, error) {
 	}
 	t := l.wrap()
 	t.arrange(func(int) bool { return true })
-	r := t.ring(1)
-	r.logs = o.Logs && len(members) > 1
-	return r, nil
+	return t.ring(1), nil
 }
 
 func (t *table) ring(epoch Epoch) *Ring {

@@ -101,7 +101,6 @@ type Document struct {
 	Rules    json.RawMessage `json:"rules,omitempty"` // keyspace rules, which this package does not read
 
 	Nearest bool `json:"nearest_fallbacks,omitempty"` // the FallbackRule is NearestFallbacks
-	Logs    bool `json:"logs,omitempty"`              // see Ring.Logs
 
 	Peers   int      `json:"peers,omitempty"`   // Options.Peers
 	Circles []Circle `json:"circles,omitempty"` // of Lists
@@ -117,8 +116,7 @@ type Founding struct {
 	Slots    int            // per partition; 0: the default
 	Members  []Member       // in any order
 	Rules    json.RawMessage
-	Peers    int  // Options.Peers
-	Logs     bool // see Ring.Logs; ignored for a single member
+	Peers    int // Options.Peers
 }
 
 // Epochs holds one epoch for each partition. It is encoded as runs, [count, epoch, count, epoch, ...], since few plans move

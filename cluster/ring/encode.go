@@ -110,9 +110,6 @@ func (d *Document) Hash() Hash {
 	if d.Nearest { // documents without these fields keep their hash
 		h.text(string(NearestFallbacks))
 	}
-	if d.Logs {
-		h.text("logs")
-	}
 	if d.Loading {
 		h.text("loading")
 	}

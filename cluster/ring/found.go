@@ -12,7 +12,6 @@ func Found(f Founding) (*Document, error) {
 		Version: DocumentVersion, Cluster: f.Cluster, Name: f.Name, Founders: slices.Sorted(slices.Values(f.Founders)), Epoch: 1,
 		Replicas: f.Replicas, PerDC: f.PerDC, Slots: cmp.Or(f.Slots, DefaultSlotsPerPartition),
 		Members: slices.Clone(f.Members), Rules: json.RawMessage(canonical(f.Rules)), Peers: f.Peers,
-		Logs: f.Logs && len(f.Members) > 1,
 	}
 	if len(f.PerDC) > 0 {
 		d.Replicas = total(f.PerDC)
@@ -71,7 +70,6 @@ func (d *Document) Ring() (*Ring, error) {
 		r.relaxed = l.relaxed
 	}
 	r.change, r.nearest, r.circles = d.transition(r, other), d.Nearest, circles
-	r.logs = d.Logs && len(d.Members) > 1
 	return r, nil
 }
 

@@ -251,9 +251,6 @@ func (d *Document) joins(m *Member) bool {
 // them. A plan at stage Copying is given up. One at stage Reading is finished: nodes that it removes are removed, even if they
 // are alive by now.
 func Recover(d *Document, survivors []NodeID, cluster string) (*Document, error) {
-	if d.Logs {
-		return nil, ErrLogsChange
-	}
 	base := d
 	var err error
 	switch d.Stage {

@@ -85,9 +85,6 @@ type NodeFigure struct {
 
 // Propose makes the document that carries out the changes, in their order. The document is not changed.
 func (d *Document) Propose(changes []Change, o PlanOptions) (*Proposal, error) {
-	if d.Logs {
-		return nil, ErrLogsChange
-	}
 	if d.Stage != Stable {
 		return nil, fmt.Errorf("%w: it is %v", ErrPlanned, d.Stage)
 	}

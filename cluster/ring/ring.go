@@ -56,8 +56,6 @@ type Options struct {
 	// Peers limits with how many nodes a node shares partitions, MinPeers..MaxPeers; 0 means no limit. It is rounded down to a
 	// multiple of 2(N-1), but not to 0. With PerDC it counts within each datacenter. Racks and weights may need more peers.
 	Peers int
-	// Logs makes Build return a ring with Ring.Logs. It does not affect the placement.
-	Logs bool
 
 	spared spared
 }
@@ -75,15 +73,10 @@ type Ring struct {
 	circles []Circle
 	change  *transition // nil: nothing is known but the lists
 	nearest bool        // see FallbackRule
-	logs    bool
 }
 
 // Epoch returns the ring's number.
 func (r *Ring) Epoch() Epoch { return r.epoch }
-
-// Logs reports whether the cluster orders its writes in logs, and not in registers. That is fixed at the founding. A standalone
-// node never has logs.
-func (r *Ring) Logs() bool { return r.logs }
 
 // Replicas returns the effective N: the length of every preference list.
 func (r *Ring) Replicas() int { return r.n }

@@ -24,8 +24,6 @@ type Options struct {
 	Timeout timing.Time // of an operation
 	// Detect returns the state of a member, without regard to its clock. Most callers want View.Peer.
 	Detect func(object.NodeID) local.Peer
-	// LeadsLog reports whether this node leads the log of a partition, in a ring with logs. It must take no partition's mutex.
-	LeadsLog func(partition int) bool
 }
 
 // View is one node's view of its cluster.
@@ -171,14 +169,8 @@ func (v *View) Near(id object.NodeID) bool {
 	return r.DC(ring.NodeID(id)) == r.DC(ring.NodeID(v.ID))
 }
 
-// IsPrimary reports whether this node is the primary of a slot, and so runs its expiry, eviction and repair. With logs that node is the
-// log's leader, which may be a stand-in while Primary is alive.
-func (v *View) IsPrimary(slot object.Slot) bool {
-	if v.Ring().Logs() {
-		return v.LeadsLog(v.PartitionOf(slot))
-	}
-	return v.Primary(slot) == v.ID
-}
+// IsPrimary reports whether this node is the primary of a slot.
+func (v *View) IsPrimary(slot object.Slot) bool { return v.Primary(slot) == v.ID }
 
 // Header returns the header of a message that concerns no partition.
 func (v *View) Header(id uint64) wire.Header {

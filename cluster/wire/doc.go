@@ -18,10 +18,8 @@
 //	MultiRead the node of a client that reads many slots      replicas of these slots
 //	MultiStep the coordinator of a transaction over slots     replicas of these slots
 //	Recall    the leader of a register, or a new owner        the owners: their receipts
-//	Append    the leader of a log                             the followers: see package replog
-//	Poll      a replica that confirms reads, or wants to lead  the other replicas of the log
 //
-// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted, MultiReadReply, MultiStepReply, Recalled and Report answer them.
+// ReadReply, WriteReply, ForwardReply, Answer, Compared, Fetched, Promise, Accepted, MultiReadReply, MultiStepReply and Recalled answer them.
 // Remind has no reply. Ring carries messages about the ring itself, and
 // Notice those of package pubsub, and that replies will be late (package dynamo); they have no reply.
 // A request is answered at most once. The network may repeat, delay, reorder and lose requests and replies. So a
@@ -110,7 +108,7 @@
 //	  reason    plus 128 if it relies on the permission to write, plus 64 if it is tentative and born follows
 //	  flags     1 tell when shadowed, 2 for follows, 4 the level counts this hint, 8 receipt follows, 16 commit follows, 32 guarded,
 //	            64 it adds no data
-//	  commit    flags u8 (1 linear, 2 sync, 4 frees, 8 answers) | n receipts
+//	  commit    linear u8 | n receipts
 //	  receipt   origin | reply bytes
 //	  origin    node u64 | incarnation u64 | id u64
 //	  stamp     hlc u64 | node u64 | incarnation u64
@@ -153,12 +151,6 @@
 //	            | if n is not 0: token u64 | lender stamp | disowned hlc u64 | n digests u64 | n lent keys, each bytes
 //	Recall      origin | born hlc u64
 //	Recalled    status u8 | found u8 | horizon hlc u64 | body to the end
-//	Append      flags u8 (1 probe, 2 yield, 4 skip) | ballot | commit, voted, base, watched: each u64 | anchor position ? | segment
-//	  position  ballot | index u64
-//	  segment   position | ballot | n entries, each: partition u16 | flags u8 (1 sync, 2 eager) | time hlc u64 | data bytes
-//	Poll        flags u8 (1 fetch) | ballot | anchor position ?
-//	Report      flags u8 (1 gap, 2 lost) | life, number, matched, merged, skipped, base, restarted: each u64 | ballot | last position
-//	            | anchor position | incomplete bytes
 //	row         shape u8 | db u8 | name bytes ? | sub bytes ? | row bytes
 //	  shape     1 a database row: no name and no sub, 2 sub follows
 //	  row       as package object encodes it, with its own checksum; empty for none

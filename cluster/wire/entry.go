@@ -11,7 +11,7 @@ import (
 // MaxEntries limits the entries of a register, and the receipts of an entry.
 const MaxEntries = 1 << 16
 
-// Entry is one transaction in a partition's register, or in a log. It never changes.
+// Entry is one transaction in a partition's register. It never changes.
 type Entry struct {
 	Stamp object.Stamp // the transaction's first stamp, which names the entry
 	Last  object.HLC   // of its last stamp
@@ -28,10 +28,6 @@ type Commit struct {
 	Linear   bool      // the entry and its rows must be synced, whatever the policy says
 	Sync     bool      // the same below LINEAR, for a transaction that a power cut could split
 	Receipts []Receipt // of the operations that ran in the transaction
-
-	// Only the entries of a log have these flags.
-	Frees   bool // the entry adds no data, so a full disk accepts its rows
-	Answers bool // a replica may answer its own clients from the receipts
 }
 
 // Synced reports whether an owner must sync the entry before its vote counts, and the rows before it acknowledges them.
@@ -41,8 +37,6 @@ func (c *Commit) Synced() bool { return c.Linear || c.Sync }
 const (
 	commitLinear = 1 << iota
 	commitSync
-	commitFrees
-	commitAnswers
 )
 
 const minEntry = stampLen + 8 + 2 + 4
@@ -156,8 +150,7 @@ func (s *sizer) commit(c *Commit) {
 }
 
 func appendCommit(dst []byte, c *Commit) []byte {
-	dst = append(dst, bit(c.Linear, commitLinear)|bit(c.Sync, commitSync)|bit(c.Frees, commitFrees)|bit(c.Answers, commitAnswers))
-	dst = binary.AppendUvarint(dst, uint64(len(c.Receipts)))
+	dst = binary.AppendUvarint(append(dst, bit(c.Linear, commitLinear)|bit(c.Sync, commitSync)), uint64(len(c.Receipts)))
 	for i := range c.Receipts {
 		dst = appendBytes(appendOrigin(dst, c.Receipts[i].Origin), c.Receipts[i].Reply)
 	}
@@ -165,8 +158,8 @@ func appendCommit(dst []byte, c *Commit) []byte {
 }
 
 func (r *reader) commit() Commit {
-	flags := r.flags(commitLinear | commitSync | commitFrees | commitAnswers)
-	c := Commit{Linear: flags&commitLinear != 0, Sync: flags&commitSync != 0, Frees: flags&commitFrees != 0, Answers: flags&commitAnswers != 0}
+	flags := r.flags(commitLinear | commitSync)
+	c := Commit{Linear: flags&commitLinear != 0, Sync: flags&commitSync != 0}
 	c.Receipts = sliceOf[Receipt](r.Count(originLen+1, MaxEntries))
 	for i := range c.Receipts {
 		c.Receipts[i] = Receipt{Origin: r.origin(), Reply: r.Bytes()}

@@ -25,8 +25,6 @@ type Forward struct {
 	Try Try
 	// Relay says that the sender cannot reach an earlier owner. The receiver passes the transaction on if it can reach one.
 	Relay bool
-	// Declined says that the sender has the highest ballot of the log, and is unfit to lead. The receiver takes over.
-	Declined bool
 	Body  []byte // the operation, as whoever runs it reads it
 }
 
@@ -56,7 +54,6 @@ const (
 	forwardRegister = 1 << 3
 	forwardTry      = 1 << 4 // Try follows; without it Try is zero
 	forwardRelay    = 1 << 5
-	forwardDeclined = 1 << 6
 	// sloppyBits are the bits that Forward.Sloppy may have.
 	sloppyBits = 3
 
@@ -80,7 +77,7 @@ func (m *Forward) bodySize() (s sizer) {
 func (m *Forward) appendBody(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(m.Slot))
 	flags := bit(m.Write, forwardWrite) | bit(m.Limit != 0, forwardLimit) | bit(m.Origin != Origin{}, forwardOrigin) | bit(m.Register, forwardRegister)
-	flags |= bit(m.Try != Try{}, forwardTry) | bit(m.Relay, forwardRelay) | bit(m.Declined, forwardDeclined)
+	flags |= bit(m.Try != Try{}, forwardTry) | bit(m.Relay, forwardRelay)
 	dst = append(dst, flags, m.ReadLevel, m.WriteLevel, m.Sloppy)
 	if m.Limit != 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(m.Limit))
@@ -106,9 +103,8 @@ func decodeForward(r reader, h Header) (Message, error) {
 
 func (r *reader) forward(m *Forward) *Forward {
 	m.Slot = r.slot()
-	f := r.flags(forwardWrite | forwardLimit | forwardOrigin | forwardRegister | forwardTry | forwardRelay | forwardDeclined)
+	f := r.flags(forwardWrite | forwardLimit | forwardOrigin | forwardRegister | forwardTry | forwardRelay)
 	m.Write, m.Register, m.Relay = f&forwardWrite != 0, f&forwardRegister != 0, f&forwardRelay != 0
-	m.Declined = f&forwardDeclined != 0
 	m.ReadLevel, m.WriteLevel, m.Sloppy = r.Uint8(), r.Uint8(), r.flags(sloppyBits)
 	if f&forwardLimit != 0 {
 		m.Limit = object.HLC(r.Uint64())

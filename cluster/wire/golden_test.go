@@ -50,7 +50,6 @@ func samples() []sample {
 		Stamp: sampleStamp(1), Last: sampleStamp(2).HLC, Slot: 5, Commit: Commit{Linear: true, Receipts: []Receipt{{Origin: Origin{Node: 7, Inc: 8, ID: 9}, Reply: []byte("job")}}},
 		Keys: []object.KeyRef{{Name: name}, {DB: 1, Name: []byte("read")}}, Rows: []Row{{Ref: object.KeyRef{Name: name}, Bytes: row}},
 	}
-	position, anchor := Position{Ballot: Ballot{Counter: 2, Node: 7, Inc: 8}, Index: 10}, Position{Ballot: Ballot{Counter: 1, Node: 4, Inc: 5}, Index: 3}
 	earlyVote := sampleVoteSteps()[1]
 	earlyVote.Early = true
 	recorded := *entry
@@ -132,22 +131,6 @@ func samples() []sample {
 			Receipt: &Receipt{Origin: Origin{Node: 1, Inc: 2, ID: 3}, Reply: []byte("+OK")},
 		}},
 		{"forwarded blind write", &Forward{Header: sampleHead, Write: true, Origin: Origin{Node: 1, Inc: 2, ID: 3}, Try: Try{Born: 4}, Body: []byte("set")}},
-		{"commit with the flags of a log", &Write{Header: sampleHead, Slot: 5, Reason: ReasonClient, Commit: &Commit{Frees: true, Answers: true}}},
-		{"frame", &Append{Header: sampleHead, Leader: version.Ballot, Commit: 11, Voted: 12, Base: 9, Watched: 10, Segment: Segment{
-			After: position, Ballot: version.Ballot, Entries: []LogEntry{
-				{Partition: NoPartition, Sync: true, Time: entry.Stamp.HLC}, {Partition: 7, Eager: true, Time: entry.Last, Data: []byte("entry")},
-			},
-		}}},
-		{"probe that skips and yields", &Append{
-			Header: sampleHead, Leader: version.Ballot, Segment: Segment{After: position}, Probe: true, Yield: true, Skip: true, Anchor: anchor,
-		}},
-		{"poll that confirms", &Poll{Header: sampleHead}},
-		{"poll that fetches", &Poll{Header: sampleHead, Ballot: version.Ballot, Fetch: true, Anchor: anchor}},
-		{"report", &Report{
-			Header: reply, Life: 1, Number: 2, Promised: version.Ballot, Last: position, Anchor: anchor,
-			Matched: 9, Merged: 8, Skipped: 6, Base: 7, Restarted: entry.Last, Gap: true, Incomplete: []byte{5},
-		}},
-		{"report of a damaged log", &Report{Header: reply, Lost: true}},
 	}
 }
 

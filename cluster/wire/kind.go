@@ -38,10 +38,6 @@ const (
 	KindMultiReadReply Kind = 24
 	KindMultiStep      Kind = 25
 	KindMultiStepReply Kind = 26
-
-	KindAppend Kind = 27
-	KindPoll   Kind = 28
-	KindReport Kind = 29
 )
 
 // kindInfo is a row of the table of messages.
@@ -106,8 +102,6 @@ var kinds = [...]kindInfo{
 		name: "Recall", decode: decodeRecall,
 		refuse: func(_ Message, h Header, s Status) Message { return &Recalled{Header: h, Status: s} },
 	},
-	KindAppend: {name: "Append", decode: decodeAppend, refuse: refuseOfLog},
-	KindPoll:   {name: "Poll", decode: decodePoll, refuse: refuseOfLog},
 
 	KindReadReply:    {name: "ReadReply", decode: decodeReadReply},
 	KindWriteReply:   {name: "WriteReply", decode: decodeWriteReply},
@@ -121,7 +115,6 @@ var kinds = [...]kindInfo{
 	KindAccepted:     {name: "Accepted", decode: decodeAccepted},
 	KindRemind:       {name: "Remind", decode: decodeRemind},
 	KindRecalled:     {name: "Recalled", decode: decodeRecalled},
-	KindReport:       {name: "Report", decode: decodeReport},
 
 	KindMultiReadReply: {name: "MultiReadReply", decode: decodeMultiReadReply},
 	KindMultiStepReply: {name: "MultiStepReply", decode: decodeMultiStepReply},

@@ -69,7 +69,6 @@ var (
 		return Record{Stamp: anyStamp.Draw(t, "stamp"), Owner: object.NodeID(rapid.Uint64().Draw(t, "owner")), Events: anyBytes(9000).Draw(t, "events")}
 	}), true)
 	anyMessage = rapid.OneOf(
-		anyAppend, anyPoll, anyReport,
 		rapid.Custom(func(t *rapid.T) Message {
 			return &Ring{Header: anyHead.Draw(t, "head"), Body: anyBytes(9000).Draw(t, "body")}
 		}),

@@ -11,7 +11,6 @@ import (
 	"github.com/rondokv/rondo/cluster/operation/span"
 	"github.com/rondokv/rondo/cluster/outbox"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/ring"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
@@ -123,10 +122,7 @@ func errorText(err error, storeError func(error) (resp.Error, bool)) (resp.Error
 	var level *quorum.LevelError
 	var keyLevel *request.KeyLevelError
 	var limit *span.LimitError
-	var unbuilt ring.UnbuiltError
 	switch {
-	case errors.As(err, &unbuilt):
-		return resp.Error("ERR " + unbuilt.Error()), true
 	case errors.As(err, &limit):
 		return limitError(limit), true
 	case errors.As(err, &keyLevel):

@@ -20,10 +20,10 @@ const (
 
 // cleanEnvironment is the environment of this process without settings of a
 // node, which would be taken for those of the node under test.
-// RONDO_CORES stays, so that any test can run with the sizes of a large machine. RONDO_LOGS stays, so that it can run with logs.
+// RONDO_CORES stays, so that any test can run with the sizes of a large machine.
 func cleanEnvironment() []string {
 	return slices.DeleteFunc(os.Environ(), func(kv string) bool {
-		return strings.HasPrefix(kv, "RONDO_") && !strings.HasPrefix(kv, "RONDO_CORES=") && !strings.HasPrefix(kv, "RONDO_LOGS=")
+		return strings.HasPrefix(kv, "RONDO_") && !strings.HasPrefix(kv, "RONDO_CORES=")
 	})
 }
 

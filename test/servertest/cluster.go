@@ -105,7 +105,6 @@ type ClusterOptions struct {
 	RealTime        bool                             // the cluster runs outside synctest.Test, so its test must hold whenever a timer fires
 	Latency         time.Duration                    // of each delivery, so that the operations of several clients overlap
 	Slots           int                              // of a partition; 0: 512
-	Logs            bool                             // see ring.Ring.Logs
 	DCs             []string                         // of the nodes; nil: one datacenter
 	Sickness        map[object.NodeID]sickness.State // of the sick nodes
 	Stores          []*memstore.Locked               // of the nodes; nil: new stores
@@ -128,7 +127,7 @@ func StartCluster(t testing.TB, opt ClusterOptions, change ...func(*server.Optio
 		t.Fatal("a cluster needs synctest.Test, or ClusterOptions.RealTime")
 	}
 	layout, nodes, replicas := opt.Layout, opt.Nodes, opt.Replicas
-	network := memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(opt.Slots, 512), Logs: opt.Logs}, opt.DCs...)
+	network := memnet.New(t, nodes, ring.Options{Replicas: replicas, SlotsPerPartition: cmp.Or(opt.Slots, 512)}, opt.DCs...)
 	w := &Cluster{T: t, Ring: network.Ring, Down: network.Down, Muted: make([]atomic.Bool, nodes), QueueFull: make([]atomic.Bool, nodes), WriteErrors: make([]atomic.Pointer[error], nodes)}
 	w.sick = opt.Sickness
 	t.Cleanup(func() { // after the servers have stopped
@@ -334,13 +333,6 @@ func MustTopology(t testing.TB, v topology.View) *topology.Topology {
 func RowsIn(m peerwire.Message) (n int) {
 	if write, ok := m.(*peerwire.Write); ok {
 		return len(write.Rows)
-	}
-	if frame, ok := m.(*peerwire.Append); ok {
-		for _, logged := range frame.Entries {
-			if e, err := peerwire.DecodeEntry(logged.Data); err == nil { // an empty entry only marks a place
-				n += len(e.Rows)
-			}
-		}
 	}
 	if accept, ok := m.(*peerwire.Accept); ok && accept.Decisive {
 		for _, e := range accept.Entries {

@@ -97,9 +97,6 @@ func (c *client) next() {
 
 func (c *client) drawLevels() (levels [2]quorum.Choice) {
 	p := c.w.plan
-	if p.logs.on && p.profile == ProfileCalm && c.w.now < firstLeaders { // a weak write would take the Dynamo path
-		return [2]quorum.Choice{atQuorum, atQuorum}
-	}
 	levels[0] = p.levels[c.r.pick(p.weights)]
 	levels[1] = p.levels[c.r.pick(p.weights)]
 	if p.sameLevels {
@@ -300,7 +297,6 @@ func (w *world) begin(n *node, rec *record, cl *client) {
 	for _, c := range rec.commands {
 		w.keys[c.key].lax = w.keys[c.key].lax || rec.write && !rec.byDefault()
 	}
-	w.logs.strayed = w.logs.strayed || w.ring.Logs() && w.mayStray(rec)
 	chosen := rec.route(w)
 	if chosen.Path == route.TwoPhase && rec.takesSnapshot() {
 		cl.readSnapshot(n, rec)

@@ -62,16 +62,11 @@ type Config struct {
 	Feed bool
 	// Deferred lets overwrites leave their former rows unread.
 	Deferred bool
-	// Logs founds the cluster with logs, and takes away the features that such a cluster refuses.
-	Logs bool
 }
 
 // String is the config as the command's flags.
 func (c Config) String() string {
 	text := ""
-	if c.Logs {
-		text += " -logs"
-	}
 	if c.Profile != ProfileDrawn {
 		text += fmt.Sprintf(" -profile %v", c.Profile)
 	}

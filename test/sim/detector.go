@@ -76,10 +76,6 @@ func (n *node) view(other *node, alive bool) {
 	n.look()
 	if alive {
 		n.w.chaser.greet(n)
-	} else {
-		for _, d := range n.logs {
-			d.PeersChanged()
-		}
 	}
 	for p := range n.parts {
 		if alive {

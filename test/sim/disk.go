@@ -24,14 +24,12 @@ type disk struct {
 }
 
 type batch struct {
-	part   int // -1: the batch is of a relay or a log
+	part   int // -1: the batch is of a relay
 	number uint64
 	commit object.Commit
-	sync   bool       // Ready.Sync
-	log    *logDriver // nil unless the batch is of a log
-	waiter *task      // is woken when the batch is durable; may be nil
+	sync   bool  // Ready.Sync
+	waiter *task // is woken when the batch is durable; may be nil
 
-	entries   []*loggedEntry // of a log
 	vote      bool           // its step has received a decisive Accept
 	tentative []object.Write // rows that the spy has not seen yet
 }
@@ -146,9 +144,6 @@ func (n *node) synced() {
 	for _, b := range done {
 		if b.waiter != nil {
 			b.waiter.wake(0)
-		}
-		if b.log != nil {
-			b.log.durable(&b)
 		}
 	}
 	n.answerWaiting()

@@ -202,16 +202,6 @@
 //
 // Without the feature no clock is ever corrected, so skew lasts, and healing moves all wall clocks on to the fastest node.
 //
-// # Logs
-//
-// Config.Logs founds the cluster with logs, in place of registers and permissions. A run then has no changes of the ring, no operations on several
-// slots, no backups and no feed. The logs' batches share each node's disk with the batches of the partitions. A log runs, and each partition takes its
-// news, after a drawn delay. Under chaos, tails are often so small that followers skip and leaders refuse writes.
-//
-// I10 holds under all faults for every key that has only writes at QUORUM and no expiry, unless the disks are lazy. The groups at QUORUM have leases too.
-//
-// Duels aim at frames and promises. Most calm runs have all levels. The feature disks damages one replica of a log at a time, and the records of completeness. Both ledgers of a power run lie in one slot.
-//
 // # Rings that change
 //
 // With the feature changes an operator, or the nodes by themselves, change the ring meanwhile. One to three nodes join; members leave, or are
@@ -341,12 +331,6 @@
 //	I85 chain       the field prev of each entry of the feed names the entry before it
 //	I86 deferred    each deferred row is indexed, and is later than the rows that it hides; settling it changes nothing for readers;
 //	                no writer resets a counter without a read
-//	I90 position    a position in a log names one entry, and one entry before it
-//	I91 commit      a write at a majority level has an entry, and no store gets its rows before a majority has stored that entry
-//	I92 trim        an entry leaves a tail only when a majority has its rows
-//	I93 tail        no tail is larger than its limit
-//	I94 complete    without faults, no partition becomes incomplete
-//	I95 settled     after the faults, rounds make every partition complete, every tail gets empty, and the usual primaries lead
 //
 // The reasoning of each check is with its code. Not simulated are new lineages after a majority of voters is lost, FLUSHALL, lost or corrupt
 // disks, restores, operations that are split by slot, the joint operations of a standalone node, the machine's waits for busy nodes, its

@@ -27,7 +27,7 @@ type epochs struct {
 // found makes the first document.
 func (w *world) found() {
 	p := w.plan
-	f := ring.Founding{Cluster: "73696d", Name: "sim", Replicas: p.replicas, Slots: p.slots, Peers: p.rings.peers, Logs: p.logs.on}
+	f := ring.Founding{Cluster: "73696d", Name: "sim", Replicas: p.replicas, Slots: p.slots, Peers: p.rings.peers}
 	for _, m := range p.members {
 		f.Members = append(f.Members, ring.Member{Node: m})
 	}

@@ -149,9 +149,6 @@ func (p *plan) drawFeatures(c Config) {
 			p.featureSet |= 1<<f | about.implies
 		}
 	}
-	if c.Logs {
-		p.featureSet &^= refusedWithLogs
-	}
 }
 
 // emphasis is an event that a run makes likely, because it needs several conditions at once.

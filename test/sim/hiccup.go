@@ -83,7 +83,7 @@ func (n *node) scatterBacklog(r rng) {
 
 // checkUnharmed is I68: if hiccups and verdicts of lateness are the only faults, no command fails that runs as with default settings.
 func (w *world) checkUnharmed(rec *record) {
-	flush := rec.commands[0].verb == verbFlush && !w.ring.Logs() // a flush in a log is recovered like any entry
+	flush := rec.commands[0].verb == verbFlush
 	if timeout, ok := errors.AsType[*request.TimeoutError](rec.err); ok && flush && timeout.Progress != request.NotStarted && rec.finished-rec.invoked < w.plan.deadline*3/4 {
 		return // a real node repeats it
 	}
@@ -127,13 +127,10 @@ func (t transactor) greet(n *node) {
 	})
 }
 
-// checkFlushed is a part of I1: when a flush is acknowledged, a node has its tombstone, or a majority has its entry. At the end of the run a later flush would hide the loss.
+// checkFlushed is a part of I1: when a flush is acknowledged, a node has its tombstone. At the end of the run a later flush would hide the loss.
 func (w *world) checkFlushed(rec *record) {
 	key, stamp := rec.commands[0].key, rec.results[0].stamp
 	w.totals.Checks[checkAcked]++
-	if e := w.logs.entryWith(stamp); e != nil && e.atMajority() { // a full disk delays the merge
-		return
-	}
 	if !slices.ContainsFunc(w.nodes, func(n *node) bool { return !n.keyState(key).Database.Before(stamp) }) {
 		w.fail("I1 acked", key, "no node has the tombstone of %v", rec)
 	}

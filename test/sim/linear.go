@@ -9,28 +9,11 @@ import (
 
 // promisesOrder reports whether I10 holds for a key. Where every node sees every other all the time, each key has one primary, which runs
 // one operation after the other. Under other faults, the key needs writes at QUORUM and a real node's recovery.
-//
-// With logs, writes at QUORUM are enough. So a SET that has timed out never appears beneath a change that has not seen it.
 func (w *world) promisesOrder(key int) bool {
 	k := &w.plan.keys[key]
 	recovered := k.receipts && k.class == classText && !w.keys[key].lax && !w.plan.has(featureLazy)
-	if h := &w.keys[key]; w.ring.Logs() && k.class != classStrict {
-		modelled := !slices.ContainsFunc(h.touched, setsExpiry) && !h.mixesTypes()
-		return modelled && !h.lax && !w.plan.has(featureLazy)
-	}
 	onePrimary := w.plan.profile != ProfileChaos && !(w.plan.judgesLate() && slices.ContainsFunc(w.keys[key].touched, storedUnacknowledged))
 	return onePrimary || k.class == classStrict || recovered
-}
-
-// setsExpiry reports whether a command has written an expiry. The model of I10 has no clock, so I14 and I35 judge such keys.
-func setsExpiry(t touch) bool { return len(t.rec.ends[t.i]) > 0 }
-
-// mixesTypes reports whether a recipe has written a string to a key whose fields get blind writes. No real command writes a field into a string.
-func (k *keyHistory) mixesTypes() bool {
-	has := func(verbs ...verb) bool {
-		return slices.ContainsFunc(k.touched, func(t touch) bool { return slices.Contains(verbs, t.command().verb) })
-	}
-	return has(verbHSetBlind) && has(verbSet, verbGetSet)
 }
 
 // storedUnacknowledged reports whether a write at another level than QUORUM, ALL or LINEAR has missed its level. Its primary stores it first, so it may lie
@@ -56,9 +39,6 @@ func (w *world) checkLinear(key int) {
 	l := linear{class: w.plan.keys[key].class, shape: w.plan.keys[key].shape, padded: w.plan.padded, seen: map[searched]bool{}}
 	for _, t := range w.keys[key].touched {
 		if t.rec.outcome == refused || t.rec.outcome != succeeded && (!t.rec.write || len(t.rec.evaluations) == 0) {
-			continue
-		}
-		if w.plan.logs.on && !t.rec.write && w.readNeed(t.rec, key) < w.majority(key) { // only writes make a key lax
 			continue
 		}
 		e := entry{touch: t, from: t.rec.invoked, to: t.rec.finished, known: t.rec.outcome == succeeded}
@@ -198,9 +178,6 @@ func (l *linear) run(m model, c *command, res *result) (model, bool) {
 	if res != nil && res.looked && !l.fits(&m, &res.saw) {
 		return m, false
 	}
-	if c.verb == verbGetSet && m.fields != [fields]uint64{} { // WRONGTYPE
-		return m, true
-	}
 	text := string(c.value(l.padded))
 	switch c.verb {
 	case verbSet, verbSetEx, verbSetKeepTTL, verbGetSet:
@@ -265,7 +242,6 @@ func (l *linear) fits(m *model, s *seen) bool {
 func (r *record) noteStored(w *world, stamp object.Stamp) {
 	if run := r.evaluationOf(stamp); !slices.Contains(r.runs, run) {
 		r.runs = append(r.runs, run)
-		w.logs.checkCommitted(r, stamp)
 		r.checkOnce(w)
 	}
 }

@@ -107,13 +107,9 @@ func (n *node) makeParts(d *ring.Document) {
 	}
 	n.useRegister(&opts)
 	n.spans.opts = coretest.Complete(n, opts)
-	n.openLogs(r)
 	for p := range r.Partitions() {
-		part := dynamo.NewClosedPartition(n, ring.Partition(p), r, n.spans.opts)
-		if d := n.logOf(p); d != nil {
-			part.UseLog(d.Port(ring.Partition(p)))
-		}
-		if err := part.Open(); err != nil {
+		part, err := dynamo.NewPartition(n, ring.Partition(p), r, n.spans.opts)
+		if err != nil {
 			panic(fmt.Sprintf("start node %d: %v", n.index, err))
 		}
 		n.parts, n.stocks = append(n.parts, part), append(n.stocks[:p], (&stock{n: n, part: p}).open(r.SlotsPerPartition()))

@@ -32,9 +32,6 @@ func (rs *multiReads) run(c *call) (agreed bool) {
 	if rec.write || rec.script || rec.id%2 == 0 || c.ReadLevel == atLinear || len(n.parts) == 0 || len(c.Op.Reads().Elements) > 0 {
 		return false
 	}
-	if w.ring.Logs() {
-		return false
-	}
 	keys := c.Op.Reads().Keys
 	for i := range w.plan.keys {
 		if k := &w.plan.keys[i]; k.slot != c.Slot && k.db == keys[0].DB && (i+int(rec.id))%3 == 0 {

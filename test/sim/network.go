@@ -61,7 +61,6 @@ func (w *world) send(from *node, e local.Envelope) {
 	w.totals.Messages[kind]++
 	parties{w: w}.checkPurge(e.Message)
 	lost := w.burial.watch(w, from, e.Message) || w.vote.intercepts(from, to, e.Message)
-	w.coup.watch(from, to, e.Message)
 	if to == nil || to == from {
 		w.fail("I12 answers", -1, "node %d sends a %v to %016x", from.index, kind, uint64(e.To))
 		return
@@ -82,7 +81,7 @@ func (w *world) send(from *node, e local.Envelope) {
 		loss = 0.3
 	}
 	loss = max(loss, w.link(from, to).loss)
-	if carriesRows(e.Message) {
+	if kind == wire.KindWrite {
 		loss = max(loss, w.link(from, to).sheds)
 	}
 	draw, again := w.network.Float64(), w.network.Float64()
@@ -95,7 +94,7 @@ func (w *world) send(from *node, e local.Envelope) {
 		}
 		return
 	}
-	if l := w.link(from, to); l.holds && carriesRows(e.Message) && w.phase == chaos {
+	if l := w.link(from, to); l.holds && kind == wire.KindWrite && w.phase == chaos {
 		l.held = append(l.held, p)
 		l.flying++
 		return
@@ -178,10 +177,6 @@ func (w *world) deliver(p parcel) {
 // hand gives the parcel's message to the receiver.
 func (p *parcel) hand(m wire.Message) {
 	w, head := p.to.w, m.Head()
-	if wire.IsOfLog(m) {
-		p.to.receiveForLog(p.from, m)
-		return
-	}
 	if handled := p.to.multiReads.receive(p.from, m) || p.to.receiveSteps(p.from, m); handled {
 		return
 	}
@@ -254,8 +249,6 @@ func describe(m wire.Message, to *node) string {
 		text += fmt.Sprintf(" %x sync %t decisive %t kept %v", m.Version, m.Sync, m.Decisive, m.Kept) + describeEntries(m.Entries)
 	case *wire.Accepted:
 		text += fmt.Sprintf(" %v promised %x number %x stored %t", m.Status, m.Promised, m.Number, m.Stored)
-	case *wire.Append, *wire.Poll, *wire.Report:
-		text += describeForLog(m)
 	case *wire.Ring:
 		text += describeRing(m.Body)
 	case *wire.Compared:

@@ -55,7 +55,6 @@ type node struct {
 	receipts    *receipt.Log
 	outbox      *outbox.Outbox
 	parts       []*dynamo.Partition
-	logs        []*logDriver
 	stocks      []*stock            // of parts
 	workspaces  []*dynamo.Workspace // idle
 	fast        fastDriver
@@ -309,9 +308,6 @@ func (n *node) step(p int, do func(*dynamo.Partition)) {
 			panic(fmt.Sprintf("node %d: an input to partition %d takes steps without end", n.index, p))
 		}
 		part.More(n.time())
-	}
-	if n.w.plan.logs.on { // the log learns of a merge only now
-		part.Release()
 	}
 	n.arm(p)
 	n.watchTransfer(p)

@@ -115,7 +115,7 @@ func (p *pipeline) describe(i int) order.Step {
 	}
 	s.Class = 1 + slices.IndexFunc(p.commands, func(o piped) bool { return o.levels == c.levels })
 	shared := route.Choose(route.Operation{Write: true, Level: c.level(), Compound: true}, route.Cluster{Standalone: p.alone, Replicas: p.replicas})
-	s.MaySpan = shared.Path == route.Register && w.plan.maySpan(c.key)
+	s.MaySpan = shared.Path == route.Register && (key.group != 0 || w.plan.has(featureMixed))
 	return s
 }
 
@@ -236,10 +236,8 @@ func (p *pipeline) weak(c piped) bool {
 // maySpan reports whether a command can join a transaction over several slots. The checks of the clients' keys allow that only in a mixed run.
 func (p *pipeline) maySpan(c piped) bool {
 	w := p.node.w
-	return !p.weak(c) && !p.alone && w.plan.maySpan(c.key)
+	return !p.weak(c) && !p.alone && (w.plan.keys[c.key].group != 0 || w.plan.has(featureMixed))
 }
-
-func (p *plan) maySpan(key int) bool { return p.keys[key].group != 0 && !p.logs.on || p.mixesSlots() }
 
 // bulkKind is equal for all reads, and for the uses of one plain overwrite. It is empty for other commands.
 func (v verb) bulkKind() string {

@@ -118,7 +118,6 @@ type plan struct {
 	rings         ringPlan
 	register      registerPlan
 	feed          feedPlan
-	logs          logPlan
 	failovers     bool // the recipe failover is on
 	onlyFailovers bool // no other fault is on
 	handovers     bool // primaries change, though no node and no message is ever lost
@@ -137,10 +136,7 @@ type plan struct {
 
 // drawPlanOf draws the plain run first. Then each feature adds its keys and faults, and sets the times and sizes that it needs.
 func drawPlanOf(seed uint64, c Config) *plan {
-	p := &plan{seed: seed, logs: logPlan{on: c.Logs}}
-	if c.Logs {
-		c.Without |= 1 << faultChanges
-	}
+	p := &plan{seed: seed}
 	p.drawFeatures(c)
 	p.drawEmphasis(c.Without)
 	p.drawRing(p.rng("ring"))
@@ -176,7 +172,6 @@ func drawPlanOf(seed uint64, c Config) *plan {
 	p.drawFeed(p.rng("feed"))
 	p.addStrictKeys(p.rng("strict keys"), c.Without)
 	p.addRecipeKeys()
-	p.drawLogs(p.rng("logs"))
 	return p
 }
 
@@ -244,9 +239,6 @@ func (p *plan) drawRing(r rng) {
 	}
 	if p.has(featureStreaks) {
 		p.replicas = 3
-	}
-	if p.logs.on && p.replicas == 1 && r.chance(0.8) { // one replica needs no log
-		p.replicas = r.between(2, 5)
 	}
 	p.slots = oneOf(r, 1024, 4096, 16384)
 	if p.emphasis == onHints {
@@ -446,7 +438,7 @@ func (p *plan) String() string {
 	text += fmt.Sprintf("; net %d+%d us, loss %g, repeat %g, tail %g of %d ms, sync %d us, skew %d ms of %d, codec %t",
 		p.netMin/microsecond, p.netMean/microsecond, p.loss, p.repeat, p.tail, p.tailMean/millisecond, p.syncMean/microsecond,
 		p.skew/millisecond, p.maxDrift/millisecond, p.codec)
-	text += p.rings.String() + p.register.String() + p.logs.String()
+	text += p.rings.String() + p.register.String()
 	if p.onlyHiccups {
 		text += "; only-hiccups"
 	}

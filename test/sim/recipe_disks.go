@@ -75,8 +75,6 @@ func (d *diskFaults) crashed(n *node) {
 	case d.ended, changes && len(n.damaged) > 0:
 		d.store(n, slices.Concat(n.damaged...))
 		n.damaged = nil
-	case changes && d.w.ring.Logs() && d.w.ring.Replicas() > 1:
-		d.damageLogs(n)
 	case changes:
 		d.damage(n)
 	}

@@ -23,10 +23,6 @@ func (t transactor) duel() {
 	lasts := r.around(12 * trip)
 	w.totals.Faults[faultDuel]++
 	w.trace.line(w.now, owners[0].index, onFault, [3]uint64{uint64(faultDuel), uint64(key), uint64(lasts)}, faultDuel.String)
-	if w.ring.Logs() && r.chance(0.4) {
-		t.stageCoup(key, lasts, trip)
-		return
-	}
 	switch r.IntN(5) {
 	case 0, 1:
 		t.rivals(key, lasts, trip)

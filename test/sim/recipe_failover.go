@@ -184,9 +184,7 @@ func (f *failover) burst(n *node, key int) {
 	w := f.w
 	levels := [2]quorum.Choice{atLinear, w.plan.groupOf(key).level}
 	for range f.r.between(4, 8) {
-		if c := f.guest(n); c != nil && w.plan.logs.on {
-			w.begin(n, w.invoke(c.index, n, f.onAll(key), levels, true, w.plan.deadline), c)
-		} else if c != nil {
+		if c := f.guest(n); c != nil {
 			c.coordinate(n, w.invoke(c.index, n, f.onAll(key), levels, true, w.plan.deadline))
 		}
 	}
@@ -345,7 +343,7 @@ func (f *failover) sendPlain(n *node, c *client, v verb) {
 	w.begin(n, rec, c)
 }
 
-// loneVote is a round of a recovery run. The Accept or the frame of a write reaches only the follower whose client has sent the write, and the leader gets
+// loneVote is a round of a recovery run. The Accept of a write reaches only the follower whose client has sent the write, and the leader gets
 // no ack. So the answer rests on two votes. One fault then tests these votes, and other clients use the key.
 type loneVote struct {
 	*failover
@@ -384,12 +382,11 @@ func (v *loneVote) intercepts(from, to *node, m wire.Message) bool {
 	if v == nil {
 		return false
 	}
-	entries, proposes := proposedBy(m)
-	if !proposes || from != v.leader {
-		acks := m.Kind() == wire.KindAccepted || m.Kind() == wire.KindReport
-		return v.began && to == v.leader && acks
+	accept, ok := m.(*wire.Accept)
+	if !ok || from != v.leader {
+		return v.began && to == v.leader && m.Kind() == wire.KindAccepted
 	}
-	if !v.began && slices.ContainsFunc(entries, v.isOfWrite) {
+	if !v.began && slices.ContainsFunc(accept.Entries, v.isOfWrite) {
 		v.began = true
 		v.after(0, v.strike)
 	}
@@ -401,22 +398,6 @@ func (v *loneVote) intercepts(from, to *node, m wire.Message) bool {
 		return true
 	}
 	return v.began && to != v.follower
-}
-
-// proposedBy returns the entries of an Accept or of a frame.
-func proposedBy(m wire.Message) (entries []*wire.Entry, proposes bool) {
-	switch m := m.(type) {
-	case *wire.Accept:
-		return m.Entries, true
-	case *wire.Append:
-		for i := range m.Entries {
-			if e, err := wire.DecodeEntry(m.Entries[i].Data); err == nil {
-				entries = append(entries, e)
-			}
-		}
-		return entries, true
-	}
-	return nil, false
 }
 
 func (v *loneVote) isOfWrite(e *wire.Entry) bool {

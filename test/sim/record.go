@@ -301,7 +301,6 @@ func (w *world) conclude(rec *record, err error, results []result) {
 		rec.outcome = w.outcomeOf(rec, err)
 	}
 	w.checkCalm(rec)
-	w.checkServed(rec)
 	w.checkUnharmed(rec)
 	for key := range w.plan.keys { // while replicas differ in every way
 		if c := &rec.commands[0]; c.verb == verbFlush || rec.id%8 == 0 && c.key == key {

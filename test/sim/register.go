@@ -52,10 +52,10 @@ func (p *plan) drawRegister(r rng) {
 	p.addGroup(r, atLinear)
 	if p.has(featureLazy) {
 		g.share = 0.9
-	} else if r.chance(0.6) || p.has(featureSpans) || p.logs.on {
+	} else if r.chance(0.6) || p.has(featureSpans) {
 		p.addGroup(r, atQuorum)
 	}
-	if p.has(featureSpans) || p.logs.on {
+	if p.has(featureSpans) {
 		p.scatter(p.rng("spans"))
 	}
 }
@@ -72,9 +72,8 @@ func (p *plan) addGroup(r rng, level quorum.Choice) {
 			k.class = oneOf(r, classText, classCounter)
 		}
 		k.name = []byte(level.String() + k.class.String() + strconv.Itoa(len(p.keys)))
-		// A sweep uses the register only for the sake of LINEAR keys. It always uses a log.
-		ordersSweeps := g.linear() || p.logs.on
-		k.resets, k.expire = r.chance(0.5), r.chance(0.5) && ordersSweeps && k.class != classQueue
+		// A sweep uses the register only for the sake of LINEAR keys.
+		k.resets, k.expire = r.chance(0.5), r.chance(0.5) && g.linear() && k.class != classQueue
 		g.keys = append(g.keys, p.addKey(k))
 	}
 	p.register.groups = append(p.register.groups, g)
@@ -258,8 +257,8 @@ func (t transactor) send(n *node, c *client, commands []command) {
 		makeTransfer(t.r, commands)
 	}
 	levels := [2]quorum.Choice{oneOf(t.r, atLinear, atQuorum), g.level}
-	if !w.ring.Logs() && slices.ContainsFunc(commands, func(c command) bool { return w.plan.keys[c.key].expire }) {
-		levels[0] = atLinear // with registers, a read at QUORUM may see a lease end whose renewal is on its way
+	if slices.ContainsFunc(commands, func(c command) bool { return w.plan.keys[c.key].expire }) {
+		levels[0] = atLinear // a read at QUORUM may see a lease end whose renewal is on its way
 	}
 	rec := w.invoke(c.index, n, commands, levels, script || len(commands) > 1 && t.r.chance(0.7), timeout)
 	rec.script = script
@@ -326,14 +325,14 @@ func (t transactor) sweep() {
 	}
 }
 
-// openEntries returns which register or log still has an entry; "" if none has.
+// openEntries returns which register still has an entry; "" if none has.
 func (n *node) openEntries() (why string) {
 	for p, part := range n.parts {
 		if !part.RegisterEmpty() {
 			return fmt.Sprintf("node %d, partition %d has an entry in its register", n.index, p)
 		}
 	}
-	return n.busyLog()
+	return ""
 }
 
 // checkRegisters is a part of I38: at the end a store has no entry, and a register only where the node is an owner.
@@ -341,9 +340,6 @@ func (n *node) checkRegisters() {
 	n.w.totals.Checks[checkEmpty]++
 	span := register.Span()
 	err := n.store.Scan(span.Lo, span.Hi, func(key, _ []byte) bool {
-		if key[len(span.Lo)] >= completenessMarker && len(key) == logHeadLen {
-			return true
-		}
 		first := object.Slot(key[len(span.Lo)])<<8 | object.Slot(key[len(span.Lo)+1])
 		if len(key) > len(span.Lo)+2 || !n.w.owns(n, first) {
 			n.w.fail("I38 empty", -1, "node %d still stores the row %x of a register", n.index, key)
@@ -400,12 +396,9 @@ func (s *spy) inspect(n *node, b *batch, writes []object.Write) {
 	}
 }
 
-// inspectKept checks the tentative rows of batches that have reached the disk, and counts their entries of logs.
+// inspectKept checks the tentative rows of batches that have reached the disk.
 func (s *spy) inspectKept(n *node, batches []batch) {
 	for _, b := range batches {
 		s.look(n.w, n, b.tentative)
-		for _, e := range b.entries {
-			e.holders |= 1 << n.index
-		}
 	}
 }

@@ -146,7 +146,7 @@ func (f *finale) checkAllGone() {
 			n.checkGone(key)
 		}
 	}
-	f.settleLogs(f.w.now, f.w.audits.loseRow)
+	f.w.audits.loseRow()
 }
 
 // primary returns the first replica of a partition.

@@ -262,7 +262,7 @@ func (w *world) checkTransaction(rec *record, i int) {
 // ballot, a transaction times out, or its store refuses a batch.
 func (w *world) checkCounterTotals(g *group) {
 	c := &w.totals.Core
-	most := c.Ballots + c.Timeouts + w.totals.effects[logBallots]
+	most := c.Ballots + c.Timeouts
 	for _, n := range w.nodes {
 		most += uint64(n.life)
 		for _, part := range n.parts {

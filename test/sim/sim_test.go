@@ -29,41 +29,20 @@ func mustHold(t *testing.T, seed uint64, c Config) Result {
 // TestSeeds runs the first 100 seeds, and makes sure that they leave out nothing that the simulator can do.
 // The short form runs the first 10 seeds, which lack the rarer faults.
 func TestSeeds(t *testing.T) {
-	results := mustAllHold(t, testseed.Size(100, 10), Config{})
-	if !t.Failed() {
-		testenv.FullOnly(t, "everything has an effect", func() { wantAllEffects(t, results) })
-	}
-}
-
-// TestLogSeeds runs the first seeds with logs.
-func TestLogSeeds(t *testing.T) {
-	var all Totals
-	for _, r := range mustAllHold(t, testseed.Size(40, 5), Config{Logs: true}) {
-		all.Add(&r.Totals)
-	}
-	calm := mustHold(t, 1, Config{Logs: true, Profile: ProfileCalm})
-	all.Add(&calm.Totals)
-	for i := checkPosition; i < checks; i++ {
-		if all.Checks[i] == 0 {
-			t.Errorf("%s was never checked", checkNames[i])
-		}
-	}
-}
-
-// mustAllHold runs the first seeds in parallel.
-func mustAllHold(t *testing.T, seeds int, c Config) []Result {
-	results := make([]Result, seeds)
+	results := make([]Result, testseed.Size(100, 10))
 	var next atomic.Int64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for seed := next.Add(1); seed <= int64(len(results)); seed = next.Add(1) {
-				results[seed-1] = mustHold(t, uint64(seed), c)
+				results[seed-1] = mustHold(t, uint64(seed), Config{})
 			}
 		})
 	}
 	workers.Wait()
-	return results
+	if !t.Failed() {
+		testenv.FullOnly(t, "everything has an effect", func() { wantAllEffects(t, results) })
+	}
 }
 
 func wantAllEffects(t *testing.T, results []Result) {
@@ -79,7 +58,7 @@ func wantAllEffects(t *testing.T, results []Result) {
 	if idle := (1<<featureCount - 1) &^ worked; idle != 0 {
 		t.Errorf("never drawn, or without effect: %v", idle)
 	}
-	for i, count := range all.Checks[:checkPosition] {
+	for i, count := range all.Checks {
 		if count == 0 && check(i) != checkUndecided {
 			t.Errorf("%s was never checked", checkNames[i])
 		}

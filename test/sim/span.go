@@ -37,9 +37,6 @@ func (p *plan) scatter(r rng) {
 }
 
 func (p *plan) scatterGroup(r rng, g group) {
-	if p.logs.on {
-		return
-	}
 	for i, key := range g.keys[1:] {
 		switch earlier := p.keys[oneOf(r, g.keys[:i+1]...)].slot; r.IntN(5) {
 		case 0:
@@ -430,11 +427,8 @@ func (p *plan) mix(r rng) {
 // mayJoin reports whether one operation may have two of the clients' keys. A standalone node does not use package span.
 func (c *client) mayJoin(first, key int) bool {
 	p := c.w.plan
-	return p.keys[key].slot == p.keys[first].slot || p.mixesSlots() && len(c.w.doc.Members) > 1
+	return p.keys[key].slot == p.keys[first].slot || p.has(featureMixed) && len(c.w.doc.Members) > 1
 }
-
-// mixesSlots reports whether transactions over several slots use the clients' keys. With logs, a mixed run has only its other settings.
-func (p *plan) mixesSlots() bool { return p.has(featureMixed) && !p.logs.on }
 
 // levelsFor returns the levels at which a node runs commands: a transaction over several slots runs at QUORUM.
 func (p *plan) levelsFor(commands []command, asked [2]quorum.Choice) [2]quorum.Choice {
@@ -448,7 +442,7 @@ func (p *plan) levelsFor(commands []command, asked [2]quorum.Choice) [2]quorum.C
 // adds to that field without seeing it.
 func (w *world) hideIncrements() {
 	p, r := w.plan, w.plan.rng("hidden increments")
-	if !p.mixesSlots() || !w.maySplit() {
+	if !p.has(featureMixed) || !w.maySplit() {
 		return
 	}
 	for key, k := range p.keys[:p.common] {

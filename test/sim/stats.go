@@ -72,12 +72,6 @@ const (
 	checkStrict
 	checkUnharmed
 	checkDeferred
-	checkPosition // the checks from here on need logs
-	checkFollows
-	checkTrimmed
-	checkTail
-	checkComplete
-	checkSettled
 	checks = iota
 )
 
@@ -87,7 +81,6 @@ var checkNames = [checks]string{
 	"I32 ids", "I33 entries", "I34 group", "I35 serial", "I36 whole", "I37 aborted", "I37 committed", "I38 empty", "I39 totals", "I40 backup",
 	"I60 document", "I61 filter", "I64 type", "I65 command", "I66 forward", "I67 pipeline",
 	"I80 fed", "I81 phantom", "I82 sequence", "I83 early", "I84 drained", "I10 strict", "I68 hiccup", "I86 deferred",
-	"I90 position", "I91 commit", "I92 trim", "I93 tail", "I94 complete", "I95 settled",
 }
 
 // The effects of features that no other total shows.
@@ -113,10 +106,6 @@ const (
 	hiccups
 	snapshots
 	settledRows
-	logBallots
-	eagerEntries
-	coups
-	skips
 	effects
 )
 
@@ -126,7 +115,6 @@ var effectNames = [effects]string{
 	"shared stages over several slots",
 	"answers of the fast path",
 	"repeated events", "events lost with a majority of outboxes", "peers judged late", "hiccups", "snapshots", "deferred rows settled",
-	"ballots of logs", "eager entries", "faults in takeovers", "skips",
 }
 
 type verbTotals struct {
@@ -139,7 +127,7 @@ type Totals struct {
 	Runs     uint64
 	Profiles [4]uint64
 	Verbs    [verbs]verbTotals
-	Messages [wire.KindReport + 1]uint64 // by kind
+	Messages [wire.KindMultiStepReply + 1]uint64 // by kind
 	Lost     uint64
 	Faults   [faultSick]uint64 // the later faults count as effects
 	Crashes  uint64

@@ -81,9 +81,7 @@ type world struct {
 	burial   burial
 	audits   audits
 	journals journals
-	logs     logChecks
 	vote     *loneVote // nil outside such a round
-	coup     *coup     // the latest; nil: none
 	spy      spy
 	trace    trace
 	totals   Totals
@@ -122,7 +120,6 @@ func newWorld(seed uint64, c Config) *world {
 	p := drawPlanOf(seed, c)
 	p.tagKeys()
 	w := &world{plan: p, network: p.rng("network"), disk: p.rng("disk"), questions: p.rng("questions"), trace: newTrace(c.Trace), opsLeft: p.ops}
-	w.logs.w = w
 	w.offers = p.rng("offers")
 	w.cold = p.rng("cold")
 	w.table = corecmd.NewTable(product.DefaultLimits())

@@ -74,7 +74,7 @@ func (c *Cluster) NewMachine() *Machine {
 	i, o := len(c.Nodes()), c.options
 	m := &Machine{
 		Name: fmt.Sprint("n", i), IP: netip.AddrFrom4([4]byte{127, 1, byte(i / 200), byte(i%200 + 1)}),
-		cluster: c, disk: c.newDisk(), boot: 1, booted: time.Now(), Logs: o.Logs,
+		cluster: c, disk: c.newDisk(), boot: 1, booted: time.Now(),
 	}
 	m.Settings = Settings{
 		"name": m.Name, "listen": m.Addr(ClusterPort), "partition.slots": "256",

@@ -14,25 +14,15 @@ const farTrip = 60 * time.Millisecond
 
 // TestDatacenterSplit checks which levels wait for the other datacenter, which levels work without it, and that both converge afterwards.
 func TestDatacenterSplit(t *testing.T) {
-	for _, logs := range []bool{false, true} {
-		t.Run(fmt.Sprint("logs: ", logs), func(t *testing.T) { testDatacenterSplit(t, logs) })
-	}
-}
-
-func testDatacenterSplit(t *testing.T, logs bool) {
 	keys := 400 // about half of them have their primary in each datacenter
 	if testing.Short() {
 		keys = 16
 	}
 	o := whole.Options{Nodes: 6, Datacenters: 2, DatacenterDelay: farTrip / 2, Settings: whole.Settings{"replicas-by-dc": "dc0=3,dc1=3"}}
-	o.Logs = logs
 	whole.Run(t, o, func(c *whole.Cluster) {
 		sides := [][]*whole.Machine{c.With("dc", "dc0"), c.With("dc", "dc1")}
 		for _, side := range sides {
 			timeLevels(c, c.NewClient("client", side[0]), keys)
-		}
-		if r, err := c.Node(0).Status(); err != nil || !r.Health.Settled() {
-			c.Failf("after writes at local levels, the status is %+v (%v)", r.Health, err)
 		}
 		repair := c.Split(sides[0], sides[1])
 		time.Sleep(3 * time.Second)

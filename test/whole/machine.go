@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rondokv/rondo/cluster/dynamo/replog"
 	"github.com/rondokv/rondo/conf"
 )
 
@@ -20,8 +19,6 @@ type Machine struct {
 	IP   netip.Addr
 	// Settings apply at the next Start.
 	Settings Settings
-	// Logs stands for RONDO_LOGS=1 at the next Start.
-	Logs bool
 
 	cluster   *Cluster
 	disk      disk
@@ -39,14 +36,6 @@ func (m *Machine) Addr(port uint16) string { return netip.AddrPortFrom(m.IP, por
 // Runs reports whether the machine has a process, which may be frozen.
 func (m *Machine) Runs() bool { return m.process != nil && !m.process.abandoned.Load() }
 
-// LogStates returns the state of the node's logs. A node that is starting has none.
-func (m *Machine) LogStates() []replog.Status {
-	if n := m.process.node.Load(); n != nil {
-		return n.Logs()
-	}
-	return nil
-}
-
 // Start starts the node, and does not wait for it. The story fails if the node ends with an error that AwaitExit does not take.
 func (m *Machine) Start() {
 	if m.Runs() {
@@ -60,7 +49,7 @@ func (m *Machine) Start() {
 
 func (m *Machine) config() (conf.Config, error) {
 	cfg := conf.Default()
-	cfg.Dir, cfg.Logs = m.disk.dir(), m.Logs
+	cfg.Dir = m.disk.dir()
 	for name, value := range m.Settings {
 		s, known := conf.Lookup(name)
 		if !known {

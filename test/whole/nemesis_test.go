@@ -122,9 +122,6 @@ func (n *nemesis) faults() []fault {
 
 // firstFaults adds the changes of the ring. They begin only in a healthy cluster, which has no reason to refuse them.
 func (n *nemesis) firstFaults() []fault {
-	if n.options.Logs {
-		return n.faults()
-	}
 	faults := append(n.faults(), n.join)
 	// With two replicas in a datacenter, a lost disk may have the only copy of a local write. A replacement then waits for an operator.
 	if n.options.Datacenters == 0 || n.options.Nodes/n.options.Datacenters > 2 {

@@ -51,8 +51,7 @@ type timedCommand struct {
 	send func(c *whole.Client, key string, n int) (reply any, outcome ledger.Outcome, want any)
 }
 
-// timedCommands has a script on two slots, or with logs on one.
-func timedCommands(logs bool) []timedCommand {
+func timedCommands() []timedCommand {
 	const script = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])"
 	return []timedCommand{
 		{"GET", func(c *whole.Client, key string, _ int) (any, ledger.Outcome, any) {
@@ -72,9 +71,6 @@ func timedCommands(logs bool) []timedCommand {
 			return reply, outcome, n
 		}},
 		{"EVAL", func(c *whole.Client, key string, n int) (any, ledger.Outcome, any) {
-			if logs {
-				key = "{" + key + "}"
-			}
 			reply, outcome := c.Do("EVAL", script, 2, key, key+":other")
 			return reply, outcome, n
 		}},
@@ -102,12 +98,12 @@ func (k timedCommand) workload(prefix string, clients int) whole.Workload {
 
 // TestPausesBesideASilentNode checks that clients of the other nodes get no error, and wait only until the node is late.
 func TestPausesBesideASilentNode(t *testing.T) {
-	for _, o := range []whole.Options{{Nodes: 3}, {Nodes: 9}, {Nodes: 3, Logs: true}, {Nodes: 5, Logs: true}} {
-		t.Run(fmt.Sprint(o.Nodes, " nodes, logs: ", o.Logs), func(t *testing.T) {
-			if o.Nodes > 3 {
+	for _, nodes := range []int{3, 9} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			if nodes > 3 {
 				skipIfShort(t)
 			}
-			whole.Run(t, o, func(c *whole.Cluster) {
+			whole.Run(t, whole.Options{Nodes: nodes}, func(c *whole.Cluster) {
 				for i, s := range silences() {
 					pausesBeside(t, c, c.Node(i), s)
 				}
@@ -117,7 +113,7 @@ func TestPausesBesideASilentNode(t *testing.T) {
 }
 
 func pausesBeside(t *testing.T, c *whole.Cluster, victim *whole.Machine, s silence) {
-	commands, others := timedCommands(victim.Logs), c.Except(victim)
+	commands, others := timedCommands(), c.Except(victim)
 	var loads []*whole.Load
 	for _, k := range commands {
 		loads = append(loads, c.StartLoad(others, k.workload(s.name, min(len(others), 4))))

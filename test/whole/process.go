@@ -31,7 +31,6 @@ type process struct {
 	boot    uint64
 	booted  time.Time
 
-	node      atomic.Pointer[node.Node] // nil until it is ready
 	cancel    context.CancelCauseFunc
 	abandoned atomic.Bool // it has lost its network, so nothing that it does counts
 	exited    chan struct{}
@@ -50,7 +49,7 @@ func startProcess(m *Machine, cfg conf.Config) *process {
 	}
 	go func() {
 		defer close(p.exited)
-		err := node.Run(ctx, cfg, o, p.node.Store)
+		err := node.Run(ctx, cfg, o, func(*node.Node) {})
 		p.abandon(func() {
 			c.Eventf("%s has exited: %v", m, err)
 			p.err.Store(&err)

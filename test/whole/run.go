@@ -28,8 +28,6 @@ type Options struct {
 	DatacenterDelay time.Duration
 	// TLS secures gossip, the links, the client ports and the admin port.
 	TLS bool
-	// Logs founds the cluster with logs: see Machine.Logs.
-	Logs bool
 	// Backups gives the nodes real directories, and a repository in backup.to.
 	Backups bool
 	// SyncTime is how long a disk takes for a sync. REQUIRES: SlowDisks.

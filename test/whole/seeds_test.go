@@ -21,19 +21,14 @@ const drawnWorkloads = 4
 
 // TestSeeds draws a cluster, its clients and its faults from each of SEEDS seeds, from SEED on. The same seed has the same plan, but the
 // order of its goroutines differs from run to run. So repeat a failed seed with -count.
-func TestSeeds(t *testing.T) { testSeeds(t, false) }
-
-// TestSeedsWithLogs leaves out the workloads and the faults that a cluster with logs refuses.
-func TestSeedsWithLogs(t *testing.T) { testSeeds(t, true) }
-
-func testSeeds(t *testing.T, logs bool) {
+func TestSeeds(t *testing.T) {
 	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("SEEDS"), strconv.Itoa(testseed.Size(20, 1))))
 	if err != nil {
 		t.Fatalf("SEEDS: %v", err)
 	}
 	for seed := range testseed.Range(seeds) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			p := drawPlan(seed, logs)
+			p := drawPlan(seed)
 			t.Logf("%+v with %v", p.options, p.names)
 			whole.Run(t, p.options, p.run)
 		})
@@ -48,10 +43,9 @@ type plan struct {
 	names     []string // of the workloads
 }
 
-func drawPlan(seed uint64, logs bool) *plan {
+func drawPlan(seed uint64) *plan {
 	p := &plan{rand: rand.New(rand.NewPCG(seed, 2))}
 	p.drawCluster(seed)
-	p.options.Logs = logs
 	p.drawWorkloads()
 	return p
 }
@@ -83,10 +77,6 @@ func (p *plan) drawWorkloads() {
 	all := map[string]whole.Workload{
 		"Bank": whole.Bank, "Caches": whole.Caches, "Feed": whole.Feed, "Jobs": whole.Jobs, "Leases": whole.Leases, "Linear": whole.Linear,
 		"Waiters": whole.Waiters,
-	}
-	if p.options.Logs {
-		delete(all, "Bank")
-		delete(all, "Feed")
 	}
 	names := slices.Sorted(maps.Keys(all))
 	p.workloads = []whole.Workload{whole.Plain{Clients: 3, Keys: 3, Rate: 10}.Add}

@@ -26,7 +26,7 @@ func Rondo() Rules {
 			"cluster/wire/...", "cluster/sickness", "datatype/...",
 			"internal/backoff", "internal/codec", "internal/invariants", "internal/machine/sizing", "internal/prefetch",
 		},
-		Locking: []string{"cluster/dynamo/receipt", "cluster/dynamo/replog", "cluster/rows/elementcache", "cluster/outbox"},
+		Locking: []string{"cluster/dynamo/receipt", "cluster/rows/elementcache", "cluster/outbox"},
 		Owned:   requestFields(),
 		// The texts are written in pieces, so that this file does not contain them.
 		Words: []Word{

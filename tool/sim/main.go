@@ -57,7 +57,6 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.plan, "plan", "", "skip the seeds whose plan lacks this word, such as the name of a recipe")
 	f.IntVar(&o.config.Ops, "ops", 0, "at most so many operations a run")
 	f.IntVar(&o.config.Clients, "clients", 0, "at most so many clients")
-	f.BoolVar(&o.config.Logs, "logs", false, "every cluster is founded with logs, and has none of the features that it would refuse")
 	f.BoolVar(&o.config.Spans, "spans", false, "every seed has transactions over several slots")
 	f.BoolVar(&o.config.Mixed, "mixed", false, "every seed mixes transactions over several slots with flushes, expiry, pages and weak writes")
 	f.BoolVar(&o.config.Tier, "tier", false, "in every seed, reads fail for a while on one node or on all, as in an outage of a storage tier")

@@ -390,19 +390,3 @@ func (co *Coordinator) EndIfStale(now timing.Time, op *inflight.Op, stalls uint6
 	}
 	return true
 }
-
-// Shrink lets the members begin again that the last evaluation of a batch has left out. It reports whether that has ended op.
-func (co *Coordinator) Shrink(now timing.Time, op *inflight.Op) (ended bool) {
-	r := op.Req
-	o := r.Op.Outcome()
-	switch {
-	case !o.Batch || o.Members == len(r.Members):
-	case o.Members == 0:
-		co.dispatcher.BeginAgain(now, op)
-		return true
-	default:
-		co.ops.Dissolve(r.Members[o.Members:])
-		r.Members = r.Members[:o.Members]
-	}
-	return false
-}

@@ -147,7 +147,7 @@ func disown(r *request.Call, en *local.Env) {
 	for i := range r.Exec.View.Keys {
 		object.Disown(&r.Exec.View.Keys[i], en.Disowned)
 	}
-	r.Exec.In.Bypass = !r.Logged && !en.Place.NeedsPermission(r) && en.MayLackOwn()
+	r.Exec.In.Bypass = !en.Place.NeedsPermission(r) && en.Disowned >= en.Purged()
 }
 
 // CheckKeyLevels refuses an evaluated request if one of its keys does not allow its level. Only the evaluation shows which keys a script
@@ -257,9 +257,6 @@ func LeavesAtColdKey(r *request.Call, en *local.Env) bool {
 	level := r.ReadLevel
 	if r.Write {
 		level = r.WriteLevel
-	}
-	if en.Place.Ring.Logs() { // a leader evaluates on its own rows, so the rehearsal must fetch them all
-		return false
 	}
 	return en.Opts.IsCold != nil && !en.Single && request.IsStrictMajority(level, en.Place.Most())
 }

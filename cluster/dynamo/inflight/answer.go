@@ -161,27 +161,3 @@ func (ot *Table) errorWords(op request.Op, err error) []byte {
 func wireCount(c quorum.Count) wire.Count {
 	return wire.Count{Have: uint8(c.Have), Need: uint8(c.Need), Of: uint8(c.Of), DC: c.DC}
 }
-
-// AddReceipts gives an entry the receipts of a request, or of its members. Call it in the step that stages the entry. After an error the
-// entry must not be staged. permits reports whether a try may still run.
-func (ot *Table) AddReceipts(r *request.Call, e *wire.Entry, permits func(*request.Call) bool) error {
-	for member := range r.Each {
-		e.Linear = e.Linear || member.Linear()
-		switch {
-		case !member.Write:
-		case member.PastLimit(e.Stamp):
-			return request.ErrPastLimit
-		case !permits(member):
-			return request.ErrOtherTry
-		case member.From.Origin.Node != 0:
-			e.Receipts = append(e.Receipts, *member.Receipt())
-		case member.From.Node == 0: // the reply is in the member's Op
-			member.Origin = member.Try().Origin
-			if member.Repeat == nil {
-				member.Origin = wire.Origin{Node: ot.Opts.ID, Inc: ot.Opts.Inc, ID: ot.Out.NextID()}
-			}
-			e.Receipts = append(e.Receipts, wire.Receipt{Origin: member.Origin})
-		}
-	}
-	return nil
-}

@@ -37,7 +37,6 @@ const (
 	WorkSettle                           // the register has no leader any more
 	WorkDecide                           // a decisive vote has more entries
 	WorkSyncs                            // the syncs of keys may go on
-	WorkOrdered                          // the operations on the log may go on
 )
 
 // maxIdleWork is for how much work an idle partition keeps room.

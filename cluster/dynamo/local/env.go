@@ -42,8 +42,6 @@ type Env struct {
 	Disowned object.HLC
 	handover handover
 
-	Completeness *Completeness // nil without a log
-
 	// The fast path touches none of the fields below, except for its counts.
 	homeUntil object.HLC // see UsesHome
 	Record    AuditRecord
@@ -90,14 +88,8 @@ func (en *Env) SetRing(r *ring.Ring) {
 	en.Single = en.Place.Self == 0 && len(en.Place.IDs) == 1
 }
 
-// MayLackOwn reports whether a replica may have rows of this node that this node lacks: see Disowned.
-func (en *Env) MayLackOwn() bool { return en.Disowned != 0 && en.Disowned >= en.Purged() }
-
 // IsPrimary reports whether this node is the primary in its own view.
 func (en *Env) IsPrimary() bool {
-	if c := en.Completeness; c != nil {
-		return c.log.IsPrimary()
-	}
 	return en.Place.Leads() && en.PrimaryIndex() == en.Place.Self
 }
 

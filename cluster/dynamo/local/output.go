@@ -67,8 +67,6 @@ type Undo struct {
 	// Receipted is a tentative write whose rows the step has merged. Its receipt is kept after the step, unless the store refuses the rows.
 	Receipted *wire.Write
 	Decided   *wire.Write // the offer of this node's tentative write, which a follower has stored
-	// Merged says that the step has merged an entry of the log. The log is notified after the step, unless the store refuses the rows.
-	Merged bool
 	// The step has evaluated a write that adds no data, or a write that does.
 	Frees, Grows bool
 	// The time of a step that begins a round of the register, applies or carries an entry, or settles the register; 0 for any other step.

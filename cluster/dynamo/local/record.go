@@ -44,7 +44,6 @@ func (r *AuditRecord) Open() {
 	default:
 		r.Record = r.Unaudited()
 	}
-	en.Completeness.announce()
 }
 
 // RingChanged updates the record after a switch of the ring.
@@ -95,9 +94,6 @@ func (r *AuditRecord) Distrust() {
 func (r *AuditRecord) Put(record audit.Record) {
 	out := &r.en.Out
 	out.Put(r.Key(), record.Append(nil))
-	if !r.Audited || !record.Audited {
-		r.en.Completeness.MarkStray()
-	}
 	r.en.recordBefore, r.Record, r.batch, r.Unsaved = r.Record, record, out.Applied, false
 	r.Notify()
 }

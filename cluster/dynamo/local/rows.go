@@ -94,7 +94,6 @@ func (en *Env) Load() error {
 		en.SetDatabaseRow(uint8(db), r)
 	}
 	en.hooks.LoadRegister()
-	en.Completeness.load()
 	if err := en.Loaded.read(en); err != nil {
 		return err
 	}
@@ -246,25 +245,10 @@ func (en *Env) MergeRows(slot object.Slot, rows []wire.Row) error {
 // MergeOwnWrite merges the rows of this node's tentative write into its own. An error discards the batch.
 func (en *Env) MergeOwnWrite(m *wire.Write) error { return en.mergeWrite(m, nil) }
 
-// MergeEntry merges the rows of a committed entry into this node's own. An error discards the batch. notes is by key of the entry, or nil.
-func (en *Env) MergeEntry(e *wire.Entry, notes []wire.KeyNote) error {
-	var index RefIndex
+// MergeEntry merges the rows of a committed entry into this node's own. merged is that of MergeKeys. An error discards the batch.
+func (en *Env) MergeEntry(e *wire.Entry, merged func(object.KeyRef, *object.KeyState)) error {
 	en.noteEntry(e)
-	err := en.mergeWrite(WriteOf(wire.Header{}, e), func(ref object.KeyRef, k *object.KeyState) {
-		if notes != nil {
-			object.Continue(k, notes[index.Find(e.Keys, ref)].Owns)
-		}
-	})
-	if err != nil || !slices.ContainsFunc(notes, func(n wire.KeyNote) bool { return n.Leftovers != object.TypeNone }) {
-		return err
-	}
-	for i := range en.Ready.Counts {
-		c := &en.Ready.Counts[i]
-		if key, err := object.ParseRowKey(c.Key); err == nil && c.News.Leftovers == object.TypeNone {
-			c.News.Leftovers = notes[index.Find(e.Keys, key.Ref)].Leftovers
-		}
-	}
-	return nil
+	return en.mergeWrite(WriteOf(wire.Header{}, e), merged)
 }
 
 // WriteOf returns the message with the rows of a committed entry.

@@ -15,18 +15,19 @@ import (
 // Auditor compares the stored rows of a partition's owners, whatever their journals say: see docs/design/repair.md#the-audit.
 type Auditor struct {
 	conductor *Conductor
-	pass      *auditPass // that this node conducts; nil for none
+
+	owner auditOwner
+	pass  *auditPass // that this node conducts; nil for none
 }
 
 // NewAuditor returns the auditor of a partition.
-func NewAuditor(rounds *Conductor) Auditor { return Auditor{conductor: rounds} }
-
-// owner returns this node's part in a pass. It has no state, so an idle partition does not keep it.
-func (a *Auditor) owner() *auditOwner { return &auditOwner{&a.conductor.participant} }
+func NewAuditor(rounds *Conductor) Auditor {
+	return Auditor{conductor: rounds, owner: auditOwner{&rounds.participant}}
+}
 
 // Receive answers a request of the node that conducts a pass.
 func (a *Auditor) Receive(now timing.Time, from object.NodeID, m *wire.Ask) {
-	a.owner().receive(now, from, m)
+	a.owner.receive(now, from, m)
 }
 
 // AuditStatus is the state of a partition's audit on one node.
@@ -57,10 +58,10 @@ type AuditStatus struct {
 
 // Status returns the audit's state.
 func (a *Auditor) Status() AuditStatus {
-	en, r := a.owner().Env, &a.owner().Record
+	en, r := a.owner.Env, &a.owner.Record
 	s := AuditStatus{
-		AuditCounts: a.owner().Audits, Owner: en.Place.Self >= 0 && !en.Alone, Needed: a.conductor.needsAudit,
-		Comparing: a.comparing(), Interrupted: len(r.Next) > 0, Unsaved: r.Unsaved, Moving: a.owner().transfers.Moving(), Ended: r.Ended,
+		AuditCounts: a.owner.Audits, Owner: en.Place.Self >= 0 && !en.Alone, Needed: a.conductor.needsAudit,
+		Comparing: a.comparing(), Interrupted: len(r.Next) > 0, Unsaved: r.Unsaved, Moving: a.owner.transfers.Moving(), Ended: r.Ended,
 	}
 	s.Unaudited = s.Owner && !r.Audited
 	pending := s.Unaudited || s.Needed || s.Unsaved
@@ -77,7 +78,7 @@ func (a *Auditor) Status() AuditStatus {
 
 // Begin begins a pass in place of the current one, if that is possible. It goes on from the stored positions, unless restart is set.
 func (a *Auditor) Begin(now timing.Time, restart bool) {
-	a.pass = &auditPass{Env: a.owner().Env, self: a.owner(), restart: restart}
+	a.pass = &auditPass{Env: a.owner.Env, self: &a.owner, restart: restart}
 	a.NextRange(now)
 }
 
@@ -97,17 +98,17 @@ func (a *Auditor) Sweep() {
 	if !a.Status().Unswept {
 		return
 	}
-	en, record := a.owner().Env, a.owner().Record.Record
+	en, record := a.owner.Env, a.owner.Record.Record
 	span := en.Place.Span()
 	span.Lo = object.MaxKey(span.Lo, record.Swept)
-	next, read, err := a.owner().transfers.SweepSpan(span)
+	next, read, err := a.owner.transfers.SweepSpan(span)
 	if err != nil {
 		en.RollBack()
 		en.Out.Event(local.Event{Kind: local.EventCorrupt, Err: fmt.Errorf("remove dead rows: %w", err)})
-		a.owner().Audits.Failures++
+		a.owner.Audits.Failures++
 		return
 	}
-	a.owner().Audits.Bytes += uint64(read)
+	a.owner.Audits.Bytes += uint64(read)
 	record.Swept = next
 	if next == nil {
 		record.Unswept = 0
@@ -117,12 +118,12 @@ func (a *Auditor) Sweep() {
 
 // Save stores the record that says whether the partition is audited.
 func (a *Auditor) Save() {
-	a.owner().Record.PutAlone(a.owner().Record.Record)
+	a.owner.Record.PutAlone(a.owner.Record.Record)
 }
 
 // DropJournal deletes this node's journal. The partition is unaudited afterwards.
 func (a *Auditor) DropJournal() {
-	en := a.owner().Env
+	en := a.owner.Env
 	a.conductor.leave()
 	a.Interrupt()
 	en.Journal.Drop()
@@ -132,8 +133,8 @@ func (a *Auditor) DropJournal() {
 
 // Interrupt makes the ranges fail in which this node takes part.
 func (a *Auditor) Interrupt() {
-	a.owner().Record.Token = 0
-	a.owner().transfers.CancelAudit()
+	a.owner.Record.Token = 0
+	a.owner.transfers.CancelAudit()
 	if a.comparing() {
 		a.pass.abortRange()
 	}
@@ -178,7 +179,7 @@ func (a *Auditor) noteEnd() {
 // Wake lets the next tick come when the pass needs it.
 func (a *Auditor) Wake() {
 	if a.comparing() {
-		a.owner().Agenda.Wake(a.pass.run.again)
+		a.owner.Agenda.Wake(a.pass.run.again)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/hint"
-	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/transfer"
 	"github.com/rondokv/rondo/cluster/ring"
@@ -25,9 +24,12 @@ type participant struct {
 
 // Sources are the places beside the stored rows in which a node may keep old rows. A round waits until they have none.
 type Sources struct {
-	Operations *inflight.Table
-	Hints      *hint.Store
-	Register   interface {
+	Operations interface {
+		// EndedUpTo reports whether all operations up to an id have ended.
+		EndedUpTo(id uint64) bool
+	}
+	Hints    *hint.Store
+	Register interface {
 		// HoldsUpTo reports whether there is an entry with a stamp up to a reading, and Hurry asks the leader to drop such entries.
 		HoldsUpTo(object.HLC) bool
 		Hurry(timing.Time)
@@ -46,7 +48,6 @@ type joinedRound struct {
 	fromStart bool       // this node has participated since the first stage
 	batch     uint64     // the batch that stores the mark
 	seal      object.HLC // see round
-	witness   local.Witness
 }
 
 // storing reports whether the round's mark is not durable yet.
@@ -87,7 +88,7 @@ func (pt *participant) perform(now timing.Time, from object.NodeID, number uint6
 		if q.stage != stageSettle && q.stage != stageSpread {
 			return roundRefused
 		}
-		g = &joinedRound{by: from, round: q.round, fromStart: q.stage == stageSettle, witness: pt.Completeness.Witness()}
+		g = &joinedRound{by: from, round: q.round, fromStart: q.stage == stageSettle}
 		pt.round, pt.OutOfSync.Recently().SinceJoined = g, nil
 	}
 	if g.question != number {
@@ -128,9 +129,6 @@ func (pt *participant) perform(now timing.Time, from object.NodeID, number uint6
 			return 0
 		}
 		pt.Journal.Trim(g.seal)
-		if g.fromStart {
-			pt.Completeness.Prove(g.witness)
-		}
 		m := pt.Mark
 		m.Drained = m.Epoch
 		if m.Used != q.mark {

@@ -28,7 +28,6 @@ type TryState struct {
 	Joint        bool        // it runs in all partitions that it needs at once
 	StandsIn     bool        // the primary cannot reach the rows, so the request does not return there when it begins again
 	Displaced    bool        // another node has taken the ballot while the request was in this node's lock queue
-	Logged       bool        // the leader of a log evaluates it for an entry
 	flush        bool        // set with the route
 	ByElements   bool        // it does not gather by summaries
 	ByWitness    bool        // the sum of a key's elements has left its type open
@@ -71,7 +70,6 @@ type ForwardedBy struct {
 	Origin   wire.Origin
 	Try      wire.Try
 	Relay    bool
-	Declined bool
 	Register bool
 
 	Receipt *wire.Receipt // answers the request in place of its Op; nil: none

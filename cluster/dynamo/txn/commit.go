@@ -6,7 +6,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/clock/timing"
 	"github.com/rondokv/rondo/cluster/dynamo/coord"
-	"github.com/rondokv/rondo/cluster/dynamo/eval"
 	"github.com/rondokv/rondo/cluster/dynamo/inflight"
 	"github.com/rondokv/rondo/cluster/dynamo/local"
 	"github.com/rondokv/rondo/cluster/dynamo/register"
@@ -21,7 +20,7 @@ import (
 func (tx *Transactions) propose(now timing.Time, op *inflight.Op, send []bool) {
 	r, t := op.Req, stateOf(op)
 	e := &wire.Entry{Stamp: op.Replicate.Stamp, Last: op.Last(), Slot: op.Slot, Record: r.Exec.Record}
-	e.Sync = eval.NeedsSync(r, tx.Opts)
+	e.Sync = NeedsSync(r, tx.Opts)
 	for i, ref := range op.Reads.Keys {
 		k := &r.Exec.View.Keys[i]
 		ref.Name = bytes.Clone(ref.Name)
@@ -31,7 +30,7 @@ func (tx *Transactions) propose(now timing.Time, op *inflight.Op, send []bool) {
 			e.Rows = local.AppendDatabaseRow(e.Rows, ref.DB, k.Database)
 		}
 	}
-	if err := tx.ops.AddReceipts(r, e, tx.tries.permits); err != nil {
+	if err := addReceipts(r, tx, e); err != nil {
 		tx.dispatcher.Drop(now, op, err)
 		return
 	}
@@ -72,7 +71,7 @@ func (tx *Transactions) apply(now timing.Time, e *register.Proposal) {
 		stateOf(waiting).ticket.Served = true
 		tx.ops.Detach(waiting)
 	}
-	err := tx.MergeEntry(e.Entry, notes)
+	err := tx.mergeEntry(e.Entry, notes)
 	if err != nil {
 		tx.notStored(e, err)
 	} else {
@@ -120,6 +119,26 @@ func (tx *Transactions) spread(now timing.Time, op *inflight.Op, e *register.Pro
 	tx.co.Send(now, op, m, skip)
 }
 
+// mergeEntry merges the rows of an entry into this node's own. notes is by key of the entry, or nil.
+func (tx *Transactions) mergeEntry(e *wire.Entry, notes []wire.KeyNote) error {
+	var index local.RefIndex
+	err := tx.MergeEntry(e, func(ref object.KeyRef, k *object.KeyState) {
+		if notes != nil {
+			object.Continue(k, notes[index.Find(e.Keys, ref)].Owns)
+		}
+	})
+	if err != nil || !slices.ContainsFunc(notes, func(n wire.KeyNote) bool { return n.Leftovers != object.TypeNone }) {
+		return err
+	}
+	for i := range tx.Ready.Counts {
+		c := &tx.Ready.Counts[i]
+		if key, err := object.ParseRowKey(c.Key); err == nil && c.News.Leftovers == object.TypeNone {
+			c.News.Leftovers = notes[index.Find(e.Keys, key.Ref)].Leftovers
+		}
+	}
+	return nil
+}
+
 // spreading is the inflight.Watcher of a spreader.
 type spreading struct {
 	tx     *Transactions
@@ -150,6 +169,55 @@ func (s *spreading) Abandon() {
 		s.tx.stuck = s.ballot
 	}
 	s.tx.Kick()
+}
+
+// addReceipts gives an entry the receipts of a request, or of its members. Call it in the step that stages the entry. After an error the
+// entry must not be staged.
+func addReceipts(r *request.Call, tx *Transactions, e *wire.Entry) error {
+	for member := range r.Each {
+		e.Linear = e.Linear || member.Linear()
+		switch {
+		case !member.Write:
+		case member.PastLimit(e.Stamp):
+			return request.ErrPastLimit
+		case !tx.tries.permits(member):
+			return request.ErrOtherTry
+		case member.From.Origin.Node != 0:
+			e.Receipts = append(e.Receipts, *member.Receipt())
+		case member.From.Node == 0: // the reply is in the member's Op
+			member.Origin = member.Try().Origin
+			if member.Repeat == nil {
+				member.Origin = wire.Origin{Node: tx.Opts.ID, Inc: tx.Opts.Inc, ID: tx.Out.NextID()}
+			}
+			e.Receipts = append(e.Receipts, wire.Receipt{Origin: member.Origin})
+		}
+	}
+	return nil
+}
+
+// NeedsSync returns wire.Commit.Sync for the entries of a request that was evaluated.
+//
+// In a power cut each node loses its own unsynced batches. Rows cannot be taken back, and they spread one by one: by reads, by hints, and
+// inside later writes. So a transaction of several rows is split for good if one row survives while a majority forgets the entry:
+//
+//	a, b, c  store T, which changes the keys x and y
+//	a, b     lose T in a power cut
+//	a        reads x with c, and repairs it
+//	a        reads y with b, and writes a new value above that of T
+func NeedsSync(r *request.Call, o *local.Options) bool {
+	if !changesSeveralRows(r.Exec.Mutation.Changes) || !o.SyncTransactions() {
+		return false
+	}
+	for member := range r.Each {
+		if c := member.Op.Needs().Compound; c != nil && c.IsCompound() {
+			return true
+		}
+	}
+	return false
+}
+
+func changesSeveralRows(changes []object.Change) bool {
+	return slices.ContainsFunc(changes, func(c object.Change) bool { return c.Key != changes[0].Key || !bytes.Equal(c.Sub, changes[0].Sub) })
 }
 
 // unstored is a committed entry that the leader could not merge into its own rows, because these were unreadable. The leader sends the

@@ -116,7 +116,7 @@ func (hs *homes) sign(now timing.Time, s *request.SpanStep) bool {
 		return false
 	}
 	hs.setReplies(op.Req, s.Replies)
-	if err := hs.tx.ops.AddReceipts(op.Req, s.Entry, hs.tx.tries.permits); err != nil {
+	if err := addReceipts(op.Req, hs.tx, s.Entry); err != nil {
 		hs.tx.dispatcher.Drop(now, op, err)
 		return false
 	}

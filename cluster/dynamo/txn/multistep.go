@@ -137,7 +137,7 @@ func (tx *Transactions) ApplySpan(now timing.Time, id object.Stamp, slot object.
 	if e.State != register.Committed { // the leader applies it when the votes of its round arrive
 		return false
 	}
-	if err := tx.MergeEntry(e.Entry, h.notes); err != nil { // the next step will meet the error again, and report it
+	if err := tx.mergeEntry(e.Entry, h.notes); err != nil { // the next step will meet the error again, and report it
 		return false
 	}
 	e.State, tx.Out.Undo.Applies = register.Applied, now

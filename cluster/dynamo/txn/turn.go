@@ -188,7 +188,7 @@ func (tx *Transactions) grant(now timing.Time, op *inflight.Op, waiting []*locks
 		r.Exec.In.LoadsLast = summaries
 		eval.Explore(r, tx.Env, &op.Reads)
 		r.Exec.In.LoadsLast = false
-		if tx.co.Shrink(now, op) || tx.answerIfLeft(op) {
+		if tx.shrink(now, op) || tx.answerIfLeft(op) {
 			return
 		}
 	}
@@ -269,6 +269,13 @@ func (tx *Transactions) release(op *inflight.Op) {
 	r.Weak = request.WaitedBefore
 	tx.ops.Detach(op)
 	tx.ops.BeginLater(r)
+}
+
+// Divert begins a plain operation again as a transaction.
+func (tx *Transactions) Divert(now timing.Time, op *inflight.Op, why route.Reason) {
+	tx.Stats.Diverted++
+	op.Req.Reroute(why)
+	tx.dispatcher.BeginAgain(now, op)
 }
 
 // Idle reports whether no transaction has or wants a key. tx may be nil.

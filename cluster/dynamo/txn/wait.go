@@ -63,7 +63,7 @@ func (w *waits) check(now timing.Time) {
 		}
 		w.moving.Add(t.Keys)
 		w.renew(now, op)
-		if w.tx.ops.NearLimit(op.Req) { // it would waste its turn. Its node sends it again, with a later limit
+		if w.tx.nearLimit(op.Req) { // it would waste its turn. Its node sends it again, with a later limit
 			w.tx.dispatcher.Drop(now, op, request.ErrPastLimit)
 		}
 	}

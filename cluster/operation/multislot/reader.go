@@ -89,10 +89,8 @@ func NewReader(replicas Replicas, hedger Hedger, secret object.Secret, hasRoom f
 	}
 }
 
-// Usable reports whether a read may begin. A replica answers by its rows and its register, so it would miss the entries of a log.
-func (rs *Reader) Usable() bool {
-	return !rs.View.Alone() && !rs.View.Sick(rs.View.ID) && !rs.View.Ring().Logs()
-}
+// Usable reports whether a read may begin.
+func (rs *Reader) Usable() bool { return !rs.View.Alone() && !rs.View.Sick(rs.View.ID) }
 
 // Begin starts a read, and adds the node's part of the options. Either Await or Each must follow.
 func (rs *Reader) Begin(m *Read, now timing.Time, o multiread.Options) {

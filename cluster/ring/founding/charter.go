@@ -23,7 +23,6 @@ type Charter struct {
 	ByDC     map[string]int // replicas by datacenter; nil: one number
 	Slots    int            // in a partition
 	Peers    int            // as in ring.Options. It is in no hash, because the hashes must stay those of earlier releases
-	Logs     bool           // see ring.Ring.Logs. It counts only with several founders
 	Key      []byte         // encrypts gossip; nil: none
 }
 
@@ -56,16 +55,13 @@ func (c Charter) Secret() object.Secret {
 
 // ConfigHash is what a founder announces of its charter, and of the ring that it has voted for, as the ring hash of gossip:
 //
-//	list 22 bits | replicas 5 | logs 1 | log2 of slots 4 | ring 32 bits, 0 = none yet
+//	list 22 bits | replicas 5 | log2 of slots 5 | ring 32 bits, 0 = none yet
 type ConfigHash uint64
 
 const (
 	ringBits     = 32
 	slotsBits    = 5
 	replicasBits = 5
-
-	// logsBit is the highest of the slotsBits, which no number of slots needs.
-	logsBit ConfigHash = 1 << (ringBits + slotsBits - 1)
 )
 
 // ConfigHash returns the hash of the charter, without a ring.
@@ -74,11 +70,7 @@ func (c Charter) ConfigHash() ConfigHash {
 	w := uint64(binary.BigEndian.Uint32(sum[:4]) >> 10)
 	w = w<<replicasBits | uint64(c.Replicas)
 	w = w<<slotsBits | uint64(bits.TrailingZeros(uint(c.Slots)))
-	h := ConfigHash(w << ringBits)
-	if c.Logs && len(c.Founders) > 1 {
-		h |= logsBit
-	}
-	return h
+	return ConfigHash(w << ringBits)
 }
 
 // With returns the hash of the same charter with a ring, given by the first 32 bits of the ring's hash.
@@ -90,10 +82,7 @@ func (h ConfigHash) Ring() uint32 { return uint32(h) }
 // Charter returns the hash without the ring.
 func (h ConfigHash) Charter() ConfigHash { return h >> ringBits << ringBits }
 
-// Logs reports whether the charter is that of a cluster with logs.
-func (h ConfigHash) Logs() bool { return h&logsBit != 0 }
-
-func (h ConfigHash) slots() int    { return 1 << (h &^ logsBit >> ringBits & (1<<slotsBits - 1)) }
+func (h ConfigHash) slots() int    { return 1 << (h >> ringBits & (1<<slotsBits - 1)) }
 func (h ConfigHash) replicas() int { return int(h >> (ringBits + slotsBits) & (1<<replicasBits - 1)) }
 func (h ConfigHash) list() uint32  { return uint32(h >> (ringBits + slotsBits + replicasBits)) }
 
@@ -108,12 +97,6 @@ func (h ConfigHash) Difference(theirs ConfigHash) string {
 	}
 	if h.slots() != theirs.slots() {
 		parts = append(parts, fmt.Sprintf("--partition.slots %d, here %d", theirs.slots(), h.slots()))
-	}
-	switch {
-	case theirs.Logs() && !h.Logs():
-		parts = append(parts, "RONDO_LOGS=1, here not")
-	case h.Logs() && !theirs.Logs():
-		parts = append(parts, "no RONDO_LOGS, here RONDO_LOGS=1")
 	}
 	return strings.Join(parts, ", ")
 }

@@ -60,7 +60,7 @@ func Found(c Charter, members []ring.Member) (*Document, error) {
 func found(c Charter, id ClusterID, members []ring.Member) (*Document, error) {
 	d, err := ring.Found(ring.Founding{
 		Cluster: hex.EncodeToString(id[:]), Name: c.Name, Founders: c.Founders, Replicas: c.Replicas, PerDC: c.ByDC, Slots: c.Slots,
-		Peers: c.Peers, Logs: c.Logs, Members: members,
+		Peers: c.Peers, Members: members,
 	})
 	if err != nil {
 		return nil, err
@@ -180,7 +180,7 @@ func ParseClusterID(text string) (id ClusterID, err error) {
 
 // ConfigHash returns what gossip announces of the document.
 func (d *Document) ConfigHash() ConfigHash {
-	return Charter{Name: d.Name, Founders: d.Founders, Replicas: d.Replicas, ByDC: d.PerDC, Slots: d.Slots, Logs: d.Logs}.ConfigHash().With(d.Short)
+	return Charter{Name: d.Name, Founders: d.Founders, Replicas: d.Replicas, ByDC: d.PerDC, Slots: d.Slots}.ConfigHash().With(d.Short)
 }
 
 // Holds returns the entry of a member, nil if the node is no member.

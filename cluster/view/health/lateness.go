@@ -51,9 +51,6 @@ type LatenessOptions struct {
 	Busy func(object.NodeID) bool
 	// OnOverdue is called when a peer has become overdue.
 	OnOverdue func(object.NodeID)
-	// Logs says that most requests get no reply of their own: one report answers several frames, and a frame answers forwarded writes. A peer
-	// that seems to owe a reply is then often idle, so only the wait for a probe counts as a delay.
-	Logs bool
 }
 
 // Lateness judges the peers of one node. Any goroutine may use it.
@@ -137,13 +134,10 @@ func (d *Lateness) Expect(to object.NodeID) {
 func (d *Lateness) Receiving(from object.NodeID, ms []wire.Message) {
 	p, replies := d.peer(from), 0
 	p.handling.Add(1)
-	frames := false
 	for _, m := range ms {
 		switch m := m.(type) {
 		case *wire.Accept:
 			replies += len(m.Results)
-		case *wire.Append:
-			frames = true
 		case *wire.Notice, *wire.Ring, *wire.Remind:
 		default:
 			if !wire.IsRequest(m) {
@@ -151,7 +145,7 @@ func (d *Lateness) Receiving(from object.NodeID, ms []wire.Message) {
 			}
 		}
 	}
-	if replies == 0 && !frames {
+	if replies == 0 {
 		return
 	}
 	p.replies.Add(1)
@@ -181,9 +175,6 @@ func (d *Lateness) Late(id object.NodeID) bool {
 	late := d.late.Load()
 	return late != nil && slices.ContainsFunc(*late, func(v verdict) bool { return v.id == id })
 }
-
-// AnyLate reports whether any peer is Late.
-func (d *Lateness) AnyLate() bool { return d.late.Load() != nil }
 
 // Overdue reports whether a late peer is silent at present.
 func (d *Lateness) Overdue(id object.NodeID) bool {
@@ -264,9 +255,6 @@ func (d *Lateness) observe(p *peer, now timing.Time) {
 	if replies := p.replies.Load(); replies != p.seen {
 		if p.overdue {
 			p.overdue, p.lateUntil = false, now+p.hold
-		}
-		if d.o.Logs {
-			p.since = p.probedAt
 		}
 		if p.since != 0 && now-p.since > leastLimit/tolerance {
 			p.gaps.add(d.silence(p, now), now)

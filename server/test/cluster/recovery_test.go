@@ -49,12 +49,9 @@ func eachDeath(t *testing.T, test func(t *testing.T, f *failover, d death)) {
 			if testing.Short() && at != []int{0, 1, 2, 2}[i] {
 				continue
 			}
-			for _, logs := range []bool{false, true} {
-				servertest.RunVirtual(t, fmt.Sprint(d.name, ", client at ", at, ", logs: ", logs), func(t *testing.T) {
-					w := servertest.StartCluster(t, servertest.ClusterOptions{Nodes: 4, Replicas: 3, Logs: logs})
-					test(t, failoverOf(w, "k", at), d)
-				})
-			}
+			servertest.RunVirtual(t, fmt.Sprint(d.name, ", client at ", at), func(t *testing.T) {
+				test(t, newFailover(t, at), d)
+			})
 		}
 	}
 }
@@ -81,7 +78,7 @@ func (f *failover) dies(d death, between func(), commands ...string) {
 				reached <- struct{}{}
 				return true
 			}
-		case *peerwire.Write, *peerwire.Accept, *peerwire.Append:
+		case *peerwire.Write, *peerwire.Accept:
 			if from == primary && servertest.RowsIn(m) > 0 {
 				if to == object.NodeID(homes[2]+1) { // the last that it is sent to
 					defer func() { reached <- struct{}{} }()
