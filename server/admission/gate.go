@@ -96,8 +96,9 @@ type Gate struct {
 	mu         sync.Mutex
 	users      []*user // the active users
 	byName     map[string]*user
-	taken      taken   // the sum over the users
-	spent      float64 // the highest user.spent
+	taken      taken     // the sum over the users
+	large      []*Ticket // that run
+	spent      float64   // the highest user.spent
 	clock      placeClock
 	limit      limit
 	generation int64
@@ -178,7 +179,7 @@ func (g *Gate) Enter(t *Ticket, c Cost, owner Owner) (waited time.Duration, ok b
 	g.mu.Lock()
 	g.beginLocked(now, t, c)
 	q := t.queue
-	if q.first == nil && g.hasRoomLocked(t) && !g.meetsStall(t) {
+	if q.first == nil && g.hasRoomLocked(t) && !g.parksLocked(now, t) {
 		g.takeLocked(now, t)
 		g.mu.Unlock()
 		return 0, true
@@ -248,7 +249,10 @@ func (g *Gate) Leave(t *Ticket, failed bool) {
 	t.user.spent += float64(t.cost.Places) * (g.clock.each - t.clockAt)
 	g.spent = max(g.spent, t.user.spent)
 	t.end()
-	t.wasStuck, g.lastLeft = now-t.since >= g.limit.stuckAfter, now
+	t.wasStuck, g.lastLeft = now-t.since >= g.patience(t.cost.Places), now
+	if g.anyParked && t.cost.large() { // they come before the next command of this client
+		g.unparkLocked(now)
+	}
 	g.admitLocked(now)
 }
 
@@ -324,8 +328,10 @@ func (g *Gate) hasRoomLocked(t *Ticket) bool {
 	return running < places || t.queue.taken.places()+t.cost.Places <= places/(4*users) || t.user.taken.places()+t.cost.Places <= running/(2*users)
 }
 
-func (g *Gate) meetsStall(t *Ticket) bool {
-	return t.queue == &t.user.queues[bulk] && g.Stalled(t.Slots)
+// parksLocked reports whether a ticket that has room must wait all the same, and lets other tickets overtake it.
+func (g *Gate) parksLocked(now time.Duration, t *Ticket) bool {
+	meetsStall := t.queue == &t.user.queues[bulk] && g.Stalled(t.Slots)
+	return meetsStall || t.cost.large() && g.awaitsSlowLocked(now, t)
 }
 
 // Stalled reports whether Bulk work on some slots has to wait for a write stall.
@@ -342,6 +348,9 @@ func (g *Gate) takeLocked(now time.Duration, t *Ticket) {
 // countLocked adds the cost of a running ticket, or with sign -1 takes it away.
 func (g *Gate) countLocked(t *Ticket, sign int) {
 	g.bytes.Add(int64(sign) * t.cost.Bytes)
+	if t.cost.large() {
+		g.countLargeLocked(t, sign)
+	}
 	if g.generation-t.generation < generations && t.lateness == g.lateness {
 		at, places := t.generation%generations, sign*t.cost.Places
 		t.queue.taken[at] += places
@@ -372,7 +381,7 @@ func (g *Gate) admitLocked(now time.Duration) {
 		if t == nil {
 			return
 		}
-		if g.meetsStall(t) {
+		if g.parksLocked(now, t) {
 			t.user.queues[parked].push(t.queue.pop())
 			g.anyParked = true
 			continue
@@ -394,9 +403,7 @@ func (g *Gate) freeLocked(generation int64) {
 func (g *Gate) unparkLocked(now time.Duration) {
 	g.anyParked, g.unparked = false, now
 	for _, u := range g.users {
-		if u.queues[parked].first != nil {
-			u.queues[bulk].prepend(&u.queues[parked])
-		}
+		u.unpark()
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 	many           // bulk loads, and commands on many keys
 	bulk           // arguments of bulkBytes or more
 	delayed        // the connections whose last work was stuck
-	parked         // tickets from the front of bulk that have met a write stall. They return there, and never start from here
+	parked         // tickets that have met a write stall or slow work. They return to the front of their queues, and never start from here
 	queueCount
 )
 
@@ -99,6 +99,23 @@ func (u *user) queueFor(c Cost, wasStuck bool) *queue {
 		return &u.queues[few]
 	}
 	return &u.queues[single]
+}
+
+// unpark returns the parked tickets to their queues.
+func (u *user) unpark() {
+	for from := &u.queues[parked]; from.first != nil; {
+		var same, others queue
+		to := from.first.queue
+		for from.first != nil {
+			if t := from.pop(); t.queue == to {
+				same.push(t)
+			} else {
+				others.push(t)
+			}
+		}
+		to.prepend(&same)
+		*from = others
+	}
 }
 
 // free gives up the places of one generation.
