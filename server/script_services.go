@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -112,8 +113,43 @@ func (c scriptCall) run() resp.Value {
 		return waitInScript(c.cmd, c.args)
 	case "pubsub|channels", "pubsub|shardchannels", "pubsub|numsub", "pubsub|shardnumsub", "pubsub|numpat":
 		return c.srv.hub.Describe(c.cmd, c.args, push.Reach{All: !c.caller.Options().ClusterMode})
+	case "cluster|info", "cluster|nodes", "cluster|shards", "cluster|slots":
+		return c.clusterState()
 	}
-	return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
+	return c.describe()
+}
+
+// describe runs a command that only describes the server, and refuses any other command.
+func (c scriptCall) describe() resp.Value {
+	e := c.srv.table.named[c.cmd.Name]
+	switch {
+	case e == nil:
+		return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
+	case e.refused != "":
+		return resp.NotSupported(c.cmd.Name, e.refused).Value()
+	case !e.describes && !strings.HasSuffix(c.cmd.Name, "|help"):
+		return resp.NotSupported(c.cmd.Name, whyNotInScripts).Value()
+	}
+	// The client's own session may be at another node.
+	standIn := &session{srv: c.srv, port: modeOf(c.caller.Options().ClusterPort), db: c.caller.DB()}
+	return e.run(standIn, e.cmd, c.args)
+}
+
+// clusterState is CLUSTER INFO, NODES, SHARDS or SLOTS. Unlike clusterMap, it does not assume that the client routes by the reply.
+func (c scriptCall) clusterState() resp.Value {
+	if !c.caller.Options().ClusterPort {
+		return resp.ErrClusterDisabled.Value()
+	}
+	t := c.srv.topology()
+	switch c.cmd.Name {
+	case "cluster|info":
+		return resp.Verbatim(clusterInfoText(t))
+	case "cluster|nodes":
+		return resp.Verbatim(t.Replies().Nodes)
+	case "cluster|shards":
+		return t.ShardsReply()
+	}
+	return t.SlotsReply()
 }
 
 func modeOf(cluster bool) mode {

@@ -26,6 +26,9 @@ type row struct {
 	changesScripts bool
 	// allKeys: the command lists, counts or deletes all keys, and a script can run it.
 	allKeys bool
+	// describes: the command changes nothing, locks no partition, and needs only the server, the port and the database of its session.
+	// So a script can call it, at any node and any number of times.
+	describes bool
 	// inMulti: the command runs at once within MULTI instead of being queued.
 	inMulti bool
 	// at: the arguments from the third on are another command, which is to run.
@@ -116,7 +119,7 @@ func adminRows() []row {
 	return []row{
 		{name: "debug", run: debugCommand, reveals: true},
 		{name: "info", run: infoCommand},
-		{name: "lastsave", run: lastsaveCommand, free: true},
+		{name: "lastsave", run: lastsaveCommand, free: true, describes: true},
 		{name: "monitor", run: monitorCommand, reveals: true},
 		{name: "role", run: roleCommand, free: true},
 		{name: "shutdown", run: shutdownCommand},
@@ -162,7 +165,7 @@ func containerRows() []row {
 		{name: "cluster|addslots", refused: whySlots},
 		{name: "cluster|addslotsrange", refused: whySlots},
 		{name: "cluster|bumpepoch", refused: whyEpoch},
-		{name: "cluster|count-failure-reports", run: onRing(clusterFailureReports)},
+		{name: "cluster|count-failure-reports", run: onRing(clusterFailureReports), describes: true},
 		{name: "cluster|countkeysinslot", run: onRing(clusterKeysInSlot), allKeys: true, levels: true},
 		{name: "cluster|delslots", refused: whySlots},
 		{name: "cluster|delslotsrange", refused: whySlots},
@@ -172,30 +175,30 @@ func containerRows() []row {
 		{name: "cluster|getkeysinslot", run: onRing(clusterKeysInSlot), allKeys: true, levels: true},
 		{name: "cluster|help", run: onRing(helpCommand)},
 		{name: "cluster|info", run: onRing(clusterInfo)},
-		{name: "cluster|keyslot", run: onRing(clusterKeySlot)},
-		{name: "cluster|links", run: onRing(clusterLinks)},
+		{name: "cluster|keyslot", run: onRing(clusterKeySlot), describes: true},
+		{name: "cluster|links", run: onRing(clusterLinks), describes: true},
 		{name: "cluster|meet", refused: "nodes find each other by gossip; start the new node with 'rondo server --join'"},
-		{name: "cluster|myid", run: onRing(clusterMyID)},
-		{name: "cluster|myshardid", run: onRing(clusterMyShardID)},
+		{name: "cluster|myid", run: onRing(clusterMyID), describes: true},
+		{name: "cluster|myshardid", run: onRing(clusterMyShardID), describes: true},
 		{name: "cluster|nodes", run: onRing(clusterMap)},
-		{name: "cluster|replicas", run: onRing(clusterReplicas)},
+		{name: "cluster|replicas", run: onRing(clusterReplicas), describes: true},
 		{name: "cluster|replicate", refused: whyNoRoles},
 		{name: "cluster|reset", refused: "a node gets a new identity from an empty data directory"},
 		{name: "cluster|saveconfig", refused: "the ring is stored durably by itself"},
 		{name: "cluster|set-config-epoch", refused: whyEpoch},
 		{name: "cluster|setslot", refused: whySlots},
 		{name: "cluster|shards", run: onRing(clusterMap)},
-		{name: "cluster|slaves", run: onRing(clusterReplicas)},
+		{name: "cluster|slaves", run: onRing(clusterReplicas), describes: true},
 		{name: "cluster|slots", run: onRing(clusterMap)},
 
-		{name: "command", run: commandRows},
-		{name: "command|count", run: commandCount},
-		{name: "command|docs", run: commandDocs},
-		{name: "command|getkeys", run: commandGetKeys},
-		{name: "command|getkeysandflags", run: commandGetKeys},
+		{name: "command", run: commandRows, describes: true},
+		{name: "command|count", run: commandCount, describes: true},
+		{name: "command|docs", run: commandDocs, describes: true},
+		{name: "command|getkeys", run: commandGetKeys, describes: true},
+		{name: "command|getkeysandflags", run: commandGetKeys, describes: true},
 		{name: "command|help", run: helpCommand},
-		{name: "command|info", run: commandInfo},
-		{name: "command|list", run: commandList},
+		{name: "command|info", run: commandInfo, describes: true},
+		{name: "command|list", run: commandList, describes: true},
 
 		{name: "config|get", run: configGet, reveals: true},
 		{name: "config|help", run: helpCommand},
@@ -215,11 +218,11 @@ func containerRows() []row {
 		{name: "latency|latest", run: latencyLatest},
 		{name: "latency|reset", run: latencyReset},
 
-		{name: "memory|doctor", run: memoryDoctor},
+		{name: "memory|doctor", run: memoryDoctor, describes: true},
 		{name: "memory|help", run: helpCommand},
-		{name: "memory|malloc-stats", run: memoryMallocStats},
+		{name: "memory|malloc-stats", run: memoryMallocStats, describes: true},
 		{name: "memory|purge", run: memoryPurge},
-		{name: "memory|stats", run: memoryStats},
+		{name: "memory|stats", run: memoryStats, describes: true},
 
 		{name: "module|help", run: helpCommand},
 		{name: "module|list", run: moduleList},
@@ -229,9 +232,9 @@ func containerRows() []row {
 
 		{name: "object|help", run: helpCommand}, // the other subcommands are operations on a key
 
-		{name: "slowlog|get", run: slowlogGet, reveals: true},
+		{name: "slowlog|get", run: slowlogGet, reveals: true, describes: true},
 		{name: "slowlog|help", run: helpCommand},
-		{name: "slowlog|len", run: slowlogLen},
+		{name: "slowlog|len", run: slowlogLen, describes: true},
 		{name: "slowlog|reset", run: slowlogReset},
 	}
 }

@@ -31,7 +31,7 @@ func (t *Topology) Replies() *Replies {
 		if self := &t.Members[t.SelfIndex]; self.Replica != nil {
 			t.replies.ReplicaNodes = t.nodesText(self.ReplicaID(), nil)
 		}
-		slots, shards := t.slotsReply(), t.shardsReply()
+		slots, shards := t.SlotsReply(), t.ShardsReply()
 		for i := range 2 {
 			t.replies.Slots[i] = resp.Encoded(slots.AppendTo(nil, i+2))
 			t.replies.Shards[i] = resp.Encoded(shards.AppendTo(nil, i+2))
@@ -52,8 +52,8 @@ func (t *Topology) Primaries() []*Member {
 	return ms
 }
 
-// slotsReply is CLUSTER SLOTS: one row for each run of slots, in ascending order.
-func (t *Topology) slotsReply() resp.Value {
+// SlotsReply is CLUSTER SLOTS: one row for each run of slots, in ascending order.
+func (t *Topology) SlotsReply() resp.Value {
 	var rows []resp.Value
 	for _, m := range t.Primaries() {
 		var nodes []resp.Value
@@ -69,9 +69,9 @@ func (t *Topology) slotsReply() resp.Value {
 	return resp.Array(rows...)
 }
 
-// shardsReply is CLUSTER SHARDS: one shard for each primary, with all its runs. With several shards for one node, some clients
+// ShardsReply is CLUSTER SHARDS: one shard for each primary, with all its runs. With several shards for one node, some clients
 // would keep only the last.
-func (t *Topology) shardsReply() resp.Value {
+func (t *Topology) ShardsReply() resp.Value {
 	var shards []resp.Value
 	for _, m := range t.Primaries() {
 		var runs, nodes []resp.Value

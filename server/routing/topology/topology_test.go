@@ -83,7 +83,7 @@ func TestNodesText(t *testing.T) {
 func TestSlotsReplyCoversEverySlotOnce(t *testing.T) {
 	for name, topo := range map[string]*Topology{"three": threeNodes(), "one": NewRingOfOne(1, Member{ID: ClientNodeID(9), Host: "::1", Port: 1}).Topology()} {
 		next := int64(0)
-		for _, row := range topo.slotsReply().Elems {
+		for _, row := range topo.SlotsReply().Elems {
 			if row.Elems[0].Int != next {
 				t.Errorf("%s: a row begins at %d, want %d", name, row.Elems[0].Int, next)
 			}
@@ -103,7 +103,7 @@ func TestSlotsReplyCoversEverySlotOnce(t *testing.T) {
 func TestShardsReplyNamesEachPrimaryOnce(t *testing.T) {
 	seen := map[string]bool{}
 	slots := int64(0)
-	for _, shard := range threeNodes().shardsReply().Elems {
+	for _, shard := range threeNodes().ShardsReply().Elems {
 		runs, nodes := shard.Elems[1].Elems, shard.Elems[3].Elems
 		for i := 0; i < len(runs); i += 2 {
 			slots += runs[i+1].Int - runs[i].Int + 1
