@@ -1,5 +1,7 @@
 package resp
 
+import "math"
+
 // Framer finds the ends of the commands in a request stream. It refuses violations of the protocol and its limits before anything is
 // allocated for them. It is pure: it takes bytes and returns positions.
 //
@@ -7,8 +9,8 @@ package resp
 // without looking at them.
 //
 // It is stricter than Redis in three cases, in which the stream is out of step: an argument without CR LF behind it, a CR in a header
-// without LF behind it, and a header longer than any number. Two more differences: Redis allows more than 1048576 arguments since
-// version 7, and it waits for ever for the end of an inline command that contains a NUL.
+// without LF behind it, and a header longer than any number. One more difference: Redis waits for ever for the end of an inline
+// command that contains a NUL.
 type Framer struct {
 	pos  int // bytes before this position in the buffer were looked at
 	args int // arguments of the unfinished command that are still to come; 0 between commands
@@ -28,8 +30,8 @@ type Limits struct {
 
 // Limits that are fixed in Redis too.
 const (
-	MaxArgs       = 1 << 20  // arguments of a command
-	MaxInline     = 64 << 10 // bytes of an inline command
+	MaxArgs       = math.MaxInt32 // arguments that a command may declare; its size limits it long before
+	MaxInline     = 64 << 10      // bytes of an inline command
 	noAuthArgs    = 10
 	noAuthBulk    = 16 << 10
 	maxHeaderSize = 24 // type byte, sign, 19 digits, CR LF, rounded up
@@ -64,6 +66,9 @@ func (f *Framer) Err() Error { return f.err }
 
 // Args returns the total number of arguments in the whole commands that Scan found.
 func (f *Framer) Args() int { return f.words }
+
+// Arrived returns the number of arguments of the unfinished command that Scan has passed.
+func (f *Framer) Arrived() int { return f.seen - f.words - f.args }
 
 // Needed returns the length that the buffer must reach to complete the argument that Scan stopped in.
 func (f *Framer) Needed() int { return f.pos + f.body }

@@ -38,6 +38,7 @@ func (s *session) keep(more int64) bool {
 	default:
 		return true
 	}
+	s.conn.Linger()
 	s.closeAfterReply()
 	return false
 }

@@ -103,13 +103,40 @@ func TestUnfinishedCommandTooLong(t *testing.T) {
 	arg := servertest.Encode(strings.Repeat("y", 1<<20))[4:]
 	for range 100 {
 		if _, err := c.Conn.Write(arg); err != nil {
-			break
+			t.Fatalf("the client cannot finish its command, and so never reads the refusal: %v", err)
 		}
 	}
-	c.WantEnd()
+	if said, _ := io.ReadAll(c.Conn); !strings.HasPrefix(string(said), "-ERR the command is larger than client-query-buffer-limit") {
+		t.Errorf("the reply is %q", said)
+	}
 	if n := r.Srv.Conns().Counters.Closed[conn.QueryLimit].Load(); n != 1 {
 		t.Errorf("%d connections cut for their query buffer, want 1", n)
 	}
+}
+
+func TestRefusalReachesAClientThatIsStillSending(t *testing.T) {
+	value := strings.Repeat("y", 1<<19)
+	for want, stream := range map[string][]byte{
+		"-ERR Protocol error: invalid bulk length": []byte("*2\r\n$4\r\nECHO\r\n$999999999\r\n" + strings.Repeat(value, 64)),
+		"-ERR the transaction is larger than":      append(servertest.Encode("MULTI"), strings.Repeat(string(servertest.Encode("SET", "k", value)), 128)...),
+	} {
+		c := limitedServer(t).DialCluster()
+		_, sendErr := c.Conn.Write(stream)
+		said, readErr := io.ReadAll(c.Conn)
+		if sendErr != nil || readErr != nil || !strings.Contains(string(said), want) {
+			t.Errorf("want %q, got %q; send: %v; read: %v", want, said, sendErr, readErr)
+		}
+	}
+}
+
+func TestCommandOfMoreThanAMillionArguments(t *testing.T) {
+	words := []string{"PFADD", "visitors"}
+	for len(words) <= 1<<20 {
+		words = append(words, "v")
+	}
+	c := servertest.NewServer(t).DialForward()
+	c.Want(":1", words...)
+	c.Want(":1", "PFCOUNT", "visitors")
 }
 
 func TestByteASecond(t *testing.T) {

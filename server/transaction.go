@@ -85,18 +85,24 @@ func (t *transaction) publish() {
 	t.shownBytes.Store(t.bytes)
 }
 
-// holdInTransaction counts the bytes that a transaction keeps, and disconnects a client whose transaction is too long.
-func (s *session) holdInTransaction(args [][]byte) {
+// holdInTransaction counts the bytes that a transaction keeps. If it returns false, the command must answer errLongTransaction, and the
+// connection must close.
+func (s *session) holdInTransaction(args [][]byte) bool {
 	s.tx.bytes += int64(command.SizeOf(args) + 64*len(args))
 	s.tx.publish()
 	if s.tx.bytes > s.srv.live.Load().QueryBufferLimit {
 		s.conn.RecordClose(conn.QueryLimit, "transaction over client-query-buffer-limit")
-		s.out.closing = true
 	} else if !s.buffers.Allows(s.tx.bytes) {
 		s.conn.RecordClose(conn.Evicted, "transaction over maxmemory-clients")
-		s.out.closing = true
+	} else {
+		return true
 	}
+	s.conn.Linger()
+	return false
 }
+
+const errLongTransaction resp.Error = "ERR the transaction is larger than client-query-buffer-limit or maxmemory-clients, " +
+	"so the connection is closed; split the transaction"
 
 // enqueue queues a command for EXEC.
 func (s *session) enqueue(e *entry, args [][]byte) {
@@ -111,7 +117,11 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 	}
 	if !s.tx.failed { // a transaction that will fail needs no queue
 		s.tx.add(q, s.exec.Levels.Forced())
-		s.holdInTransaction(args)
+		if !s.holdInTransaction(args) {
+			s.reject(e, args, errLongTransaction)
+			s.closeAfterReply()
+			return
+		}
 	}
 	t := s.pipe.push(nil, args, s.db)
 	t.Reply = resp.Queued()
@@ -153,7 +163,10 @@ func unwatchCommand(s *session, _ *resp.Command, _ [][]byte) resp.Value {
 // transaction.
 func watchCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	if s.tx.open {
-		s.holdInTransaction(args) // they share their buffer with the queued commands
+		if !s.holdInTransaction(args) { // they share their buffer with the queued commands
+			s.closeAfterReply()
+			return errLongTransaction.Value()
+		}
 		return resp.ErrWatchInMulti.Value()
 	}
 	size := sizeOfNames(args[1:], watchBytes)

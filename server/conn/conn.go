@@ -29,15 +29,16 @@ type Conn struct {
 	account *quota.Account // may be nil
 
 	// The fields of the reading side belong to the connection's goroutine.
-	first  []byte // buffer for reads while no unfinished command is in buf
-	frame  resp.Framer
-	lim    resp.Limits
-	authed bool   // the client has authenticated, so higher limits apply
-	filled bool   // the last read has filled its buffer
-	buf    []byte // received bytes that were not served yet; a command begins at buf[0]
-	pooled *[]byte
-	batch  [][][]byte // the commands being served, each a list of arguments
-	ended  error      // why nothing more is read
+	first   []byte // buffer for reads while no unfinished command is in buf
+	frame   resp.Framer
+	lim     resp.Limits
+	authed  bool   // the client has authenticated, so higher limits apply
+	filled  bool   // the last read has filled its buffer
+	buf     []byte // received bytes that were not served yet; a command begins at buf[0]
+	pooled  *[]byte
+	batch   [][][]byte // the commands being served, each a list of arguments
+	ended   error      // why nothing more is read
+	lingers bool       // see Linger
 
 	in       input  // of the batch being served
 	borrowed *input // from Group.inputs, for in; nil: in is new
@@ -94,6 +95,7 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 			c.handler.Panicked(cause, debug.Stack())
 			n, err = 0, errPanic
 		}
+		c.linger()
 		c.finishWrites()
 		c.shut.readEnded.Store(true)
 	}()
@@ -169,10 +171,12 @@ func (c *Conn) complete() error {
 			if whole, err := c.line(); !whole {
 				return err
 			}
-		case int64(len(c.buf)) > c.group.limits.Load().QueryBuffer:
-			return c.abort(QueryLimit, "unfinished command over client-query-buffer-limit")
-		case !c.account.Allows(int64(max(len(c.buf), c.frame.Needed()))):
-			return c.abort(Evicted, "unfinished command over maxmemory-clients")
+		case int64(len(c.buf))+c.indexBytes() > c.group.limits.Load().QueryBuffer:
+			c.RecordClose(QueryLimit, "unfinished command over client-query-buffer-limit")
+			return c.endWithError(errOverQueryBuffer)
+		case !c.account.Allows(int64(max(len(c.buf), c.frame.Needed())) + c.indexBytes()):
+			c.RecordClose(Evicted, "unfinished command over maxmemory-clients")
+			return c.endWithError(errOverClientMemory)
 		default:
 			return c.unfinished()
 		}
@@ -282,7 +286,7 @@ func (c *Conn) grow() error {
 // refuse answers a violation of the protocol and ends the connection.
 func (c *Conn) refuse(why resp.Error) error {
 	c.group.Counters.Closed[ProtocolError].Add(1)
-	return c.endWith(why.Value().AppendTo(nil, 2))
+	return c.endWithError(why)
 }
 
 // endWith sends a last reply and ends the connection.

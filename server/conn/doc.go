@@ -7,7 +7,8 @@
 //
 // Memory grows with the bytes that a client has sent, not with the lengths that it declares. An unfinished command is limited by
 // proto-max-bulk-len, client-query-buffer-limit, 64 KB for inline commands, and 10 arguments of 16 KB before AUTH. A connection
-// with an account stops reading while the memory of all clients is full.
+// with an account stops reading while the memory of all clients is full. After a refusal, a connection discards the remaining input, so
+// that the client gets to read the error.
 //
 // A write waits for a slow reader, without a time limit. It is queued only for a client that sends and does not read, so that the
 // connection can read on, and for a writer that holds a snapshot.

@@ -63,6 +63,10 @@ func (c *Conn) requestBytes() int64 {
 	return int64(n)
 }
 
+// indexBytes returns the memory that hand will need to point to the arguments that have arrived of the unfinished command. For short
+// arguments, that is several times their bytes.
+func (c *Conn) indexBytes() int64 { return int64(c.frame.Arrived()) * int64(unsafe.Sizeof(c.in.bytes)) }
+
 // reserve waits until buf may have this size. It returns an error if the connection ends first.
 func (c *Conn) reserve(size int) error {
 	if c.account.TryReserve(quota.Request, int64(size)) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,8 +33,9 @@ func floods() []flood {
 		{"inline without an end", "", xs(mb), 0, "-ERR Protocol error: too big inline request"},
 		{"header without an end", "*1\r\n$", bytes.Repeat([]byte("0"), mb), 0, "-ERR Protocol error"},
 		{"a million small arguments, over and over", "", append([]byte("*1000000\r\n"), bytes.Repeat([]byte("$1\r\nx\r\n"), 1_000_000)...), 100 * mb, ""},
-		{"command of arguments of 1 KB without an end", "*1048576\r\n", bytes.Repeat(bulk(1000), 1000), queryLimit, ""},
-		{"command of arguments of 10 MB without an end", "*1000\r\n$3\r\nSET\r\n", bulk(10 * mb), queryLimit, ""},
+		{"command of arguments of 1 KB without an end", "*1048576\r\n", bytes.Repeat(bulk(1000), 1000), queryLimit, "-ERR the command is larger than"},
+		{"command of arguments of 10 MB without an end", "*1000\r\n$3\r\nSET\r\n", bulk(10 * mb), queryLimit, "-ERR the command is larger than"},
+		{"command of empty arguments without an end", "*2147483647\r\n", bytes.Repeat(bulk(0), 100_000), queryLimit, "-ERR the command is larger than"},
 		{"transaction without an EXEC", "*1\r\n$5\r\nMULTI\r\n", harness.AppendCommand(nil, "SET", "k", string(xs(mb))), queryLimit, ""},
 		{"transaction of small commands without an EXEC", "*1\r\n$5\r\nMULTI\r\n", bytes.Repeat(harness.AppendCommand(nil, "SET", "k", "v"), 10_000), queryLimit, ""},
 		{"watches without an end", "", bytes.Repeat(harness.AppendCommand(nil, "WATCH", "{k}"+string(xs(4000))), 100), queryLimit, ""},
@@ -47,18 +49,20 @@ func (f flood) send(t *testing.T, addr string, most int64, deaf bool) (sent int6
 	t.Helper()
 	c := dial(t, addr)
 	var wg sync.WaitGroup
+	var ended atomic.Bool // after a refusal, the node ends its side of the stream, and discards input for a while
 	if !deaf {
 		wg.Go(func() {
-			b, _ := readToEnd(c, 4<<10)
+			b, closed := readToEnd(c, 4<<10)
 			said = string(b)
+			ended.Store(closed)
 		})
 	}
 	send := func(b []byte) bool {
 		_ = c.SetWriteDeadline(time.Now().Add(patience))
 		n, err := c.Write(b)
 		sent += int64(n)
-		cut = err != nil && closedByPeer(err)
-		return err == nil
+		cut = ended.Load() || err != nil && closedByPeer(err)
+		return err == nil && !cut
 	}
 	for ok := send([]byte(f.first)); ok && sent < most; {
 		ok = send(f.again)

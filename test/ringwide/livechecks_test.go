@@ -65,7 +65,8 @@ func standaloneChecks() checks {
 			x.configure("proto-max-bulk-len", "1mb")
 			part := strings.Repeat("v", 900<<10)
 			x.causes("1mb", func() bool {
-				return x.closes(harness.AppendCommand(nil, "MSET", "a", part, "b", part, "c", part, "d", part, "e", part))
+				reply := x.dial().Do("MSET", "a", part, "b", part, "c", part, "d", part, "e", part)
+				return strings.Contains(reply, "larger than client-query-buffer-limit")
 			})
 		},
 		"client-output-buffer-limit": func(x *trial) {
