@@ -118,3 +118,29 @@ func TestDrawsAreBounded(t *testing.T) {
 		t.Errorf("%.100s", show(v))
 	}
 }
+
+// A raffle gives the first prize to the first pick. The limits are about six standard deviations from the mean of 100.
+func TestPicksComeInRandomOrder(t *testing.T) {
+	for _, size := range []int{3, 10, 2000} {
+		s := newStore(t)
+		for i := range size {
+			member := fmt.Sprint(1000 + i)
+			s.do("SADD", "s", member)
+			s.do("HSET", "h", member, "v")
+			s.do("ZADD", "z", member, member)
+		}
+		for _, line := range []string{"SPOP s 3", "SRANDMEMBER s 3", "HRANDFIELD h 3", "ZRANDMEMBER z 3"} {
+			lowestFirst := 0
+			for range 300 {
+				picks := s.do(words(line)...).Elems
+				if picks[0].Str < min(picks[1].Str, picks[2].Str) {
+					lowestFirst++
+				}
+				s.do("SADD", "s", picks[0].Str, picks[1].Str, picks[2].Str)
+			}
+			if lowestFirst < 50 || lowestFirst > 150 {
+				t.Errorf("%s of %d: the lowest pick came first in %d of 300 draws", line, size, lowestFirst)
+			}
+		}
+	}
+}

@@ -139,6 +139,16 @@ func TestWatch(t *testing.T) {
 	}
 }
 
+// showSortedPicks shows the replies to some commands. It sorts random picks, whose order differs from run to run.
+func showSortedPicks(lines [][]string, replies resp.Value) string {
+	for i, reply := range replies.Elems {
+		if name := lines[i][0]; name == "SPOP" || name == "SRANDMEMBER" || name == "HRANDFIELD" {
+			replies.Elems[i] = unordered(lines[i], reply)
+		}
+	}
+	return show(replies)
+}
+
 // A transaction leaves the same bytes and replies as its commands one after the other.
 func TestMultiIsItsCommandsInOrder(t *testing.T) {
 	seeds := testseed.Size(3000, 200)
@@ -155,8 +165,8 @@ func TestMultiIsItsCommandsInOrder(t *testing.T) {
 			for _, op := range one.queue(lines...) {
 				each = append(each, one.run(op))
 			}
-			want := show(resp.Array(each...))
-			if got := show(all.run(command.NewMulti(all.queue(lines...), nil))); got != want {
+			want := showSortedPicks(lines, resp.Array(each...))
+			if got := showSortedPicks(lines, all.run(command.NewMulti(all.queue(lines...), nil))); got != want {
 				t.Fatalf("seed %d round %d\n%q\neach %q\nall  %q", seed, round, lines, want, got)
 			}
 			if k := sameRows(one, all); k != "" {

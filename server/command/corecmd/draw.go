@@ -122,9 +122,9 @@ func nameReplies(all []command.Element) []resp.Value {
 	return elems
 }
 
-// choose is pick for all elements of a key. It puts different elements first in all (Fisher and Yates).
+// choose is pick for all elements of a key. It puts different elements first in all, in random order (Fisher and Yates).
 func choose(seed uint64, all []command.Element, count int64) []command.Element {
-	if count >= int64(len(all)) || len(all) == 0 {
+	if len(all) == 0 {
 		return all
 	}
 	if count < 0 {
@@ -134,6 +134,7 @@ func choose(seed uint64, all []command.Element, count int64) []command.Element {
 		}
 		return drawn
 	}
+	count = min(count, int64(len(all)))
 	for i := range int(count) {
 		j := i + below(len(all)-i, object.Draw(seed, i))
 		all[i], all[j] = all[j], all[i]

@@ -119,7 +119,7 @@ func parsePop(args [][]byte, db uint8) (command.Op, resp.Value) {
 		return o, resp.Value{}
 	}
 	arrange := func(all []command.Element, random uint64) { choose(random, all, o.count) }
-	reply := func(_ int, popped []command.Element) resp.Value { return memberSet(popped) }
+	reply := func(_ int, popped []command.Element) resp.Value { return resp.Set(nameReplies(popped)...) }
 	return &drain{Op: o, shows: object.TypeSet, count: o.count, arrange: arrange, reply: reply}, resp.Value{}
 }
 
@@ -143,5 +143,5 @@ func (o *setPop) Eval(in *object.Input, v *object.View, m *object.Mutation) resp
 	if o.one {
 		return firstOrNil(popped)
 	}
-	return memberSet(popped)
+	return resp.Set(nameReplies(popped)...)
 }
