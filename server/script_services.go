@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -311,6 +312,11 @@ func (l *scriptLister) Page(db uint8, pattern []byte, cursor uint64, count int) 
 func (l *scriptLister) Size(db uint8) (int64, resp.Error) {
 	n, err := l.keys.Size(keyspace.All, db)
 	return n, l.failure(err)
+}
+
+func (l *scriptLister) SlotSizes(db uint8) (iter.Seq2[uint64, int64], resp.Error) {
+	_, slots := l.keys.SlotSizes(keyspace.All, db)
+	return slots, l.failure(nil)
 }
 
 // failure returns the error that ends the script after a question, or nothing.

@@ -176,33 +176,6 @@ func (k *Keyspace) ownSlotSizes(r view, db uint8) iter.Seq2[uint64, int64] {
 	}
 }
 
-// slotSizes returns the ownSlotSizes of any node, and their sum.
-func (k *Keyspace) slotSizes(r view, node object.NodeID, db uint8) (sum int64, slots iter.Seq2[uint64, int64], err error) {
-	slots = k.ownSlotSizes(r, db)
-	if node != k.o.ID {
-		if slots, err = k.askCounts(node, db); err != nil {
-			return 0, nil, err
-		}
-	}
-	if k.standalone() {
-		return k.o.Counts.Keys(db), slots, nil // the sum over all slots is known, and is exact while keys move between slots
-	}
-	for _, keys := range slots {
-		sum += keys
-	}
-	return sum, slots, nil
-}
-
-// nthSlot returns the slot of the n-th key, or the last slot with keys if keys were deleted since they were added up.
-func nthSlot(slots iter.Seq2[uint64, int64], n int64) (slot uint64) {
-	for s, keys := range slots {
-		if slot, n = s, n-keys; n < 0 {
-			break
-		}
-	}
-	return slot
-}
-
 // SlotSize is Size for the keys of database 0 that this node stores in a slot.
 func (k *Keyspace) SlotSize(slot object.Slot) (int64, error) {
 	if !k.o.Counts.Complete() {

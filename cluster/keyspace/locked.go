@@ -1,6 +1,10 @@
 package keyspace
 
-import "github.com/rondokv/rondo/datatype/object"
+import (
+	"iter"
+
+	"github.com/rondokv/rondo/datatype/object"
+)
 
 // Locked is the object.Keyspace of an operation that holds the mutexes of all partitions of a standalone node. The operation itself waits until
 // the rows that it has seen are durable.
@@ -48,4 +52,9 @@ func (l Locked) Size(db uint8) (int64, error) {
 	default:
 		return counts.Keys(db), nil
 	}
+}
+
+// SlotSizes implements object.Keyspace.
+func (l Locked) SlotSizes(db uint8) iter.Seq2[uint64, int64] {
+	return l.Keys.ownSlotSizes(l.Keys.view(), db)
 }

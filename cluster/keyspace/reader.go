@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"github.com/rondokv/rondo/cluster/quorum"
@@ -156,40 +155,6 @@ func (r Reader) count(c *census, ranges []slotRange) (int64, error) {
 		return 0, err
 	}
 	return size, nil
-}
-
-// randomTries is how many slots RandomKey tries at each node. A slot may have only expired keys.
-const randomTries = 8
-
-// RandomKey returns a living key; false when there is none. It draws a node, then one of its slots by the number of their keys, then a key hash.
-// If that finds no key, it returns the first one.
-func (r Reader) RandomKey(scope Scope, db uint8) (name []byte, ok bool, err error) {
-	take := func(key []byte) bool {
-		if !ok {
-			name, ok = bytes.Clone(key), true
-		}
-		return false
-	}
-	if len(r.clientMap().Missing) > 0 {
-		scope = All
-	}
-	v := r.keys.view()
-	nodes := r.keys.nodes(v, scope)
-	for _, i := range rand.Perm(len(nodes)) {
-		sum, slots, err := r.keys.slotSizes(v, nodes[i], db)
-		for try := 0; err == nil && sum > 0 && try < randomTries; try++ { // Keys reports an error that lasts
-			slot := nthSlot(slots, rand.Int64N(sum))
-			for _, keyHash := range []uint64{rand.Uint64() & keyHashMask, 0} {
-				x := extent{db: db, cursor: cursorAt(slot) | keyHash, end: slot + 1, count: 1}
-				_, err = r.scan(r.coverageOf(All), x, nil, func(key []byte, _ object.Type) { take(key) })
-				if ok {
-					return name, true, nil
-				}
-			}
-		}
-	}
-	err = r.Keys(scope, db, take)
-	return name, ok, err
 }
 
 // SlotSize is Size for a slot of database 0. As in Redis, a node that is no replica of the slot has none of its keys.

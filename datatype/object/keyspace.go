@@ -1,5 +1,7 @@
 package object
 
+import "iter"
+
 // Keyspace lists the stored keys of a standalone node, for an operation that has locked all partitions. It does not show the operation's
 // own changes.
 type Keyspace interface {
@@ -10,4 +12,10 @@ type Keyspace interface {
 	Cursor(key KeyRef) uint64
 	// Size returns what DBSIZE replies.
 	Size(db uint8) (int64, error)
+	// SlotSizes yields the slots with keys, and about how many keys each has.
+	SlotSizes(db uint8) iter.Seq2[uint64, int64]
 }
+
+// RandomCandidates is among how many neighbouring keys of a slot RANDOMKEY draws. The first key behind a random hash would not be fair,
+// because its odds grow with the gap before it. Several gaps even that out, and all keys of a smaller slot have the same odds.
+const RandomCandidates = 16

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"iter"
 	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -21,6 +22,8 @@ type Lister interface {
 	Page(db uint8, pattern []byte, cursor uint64, count int) (KeyPage, resp.Error)
 	// Size returns what DBSIZE replies.
 	Size(db uint8) (int64, resp.Error)
+	// SlotSizes yields the slots with keys, and about how many keys each has.
+	SlotSizes(db uint8) (iter.Seq2[uint64, int64], resp.Error)
 }
 
 // KeyPage is a part of a listing.
@@ -40,6 +43,7 @@ type listing struct {
 	lister Lister
 	pages  map[pageName]KeyPage
 	sizes  map[uint8]int64
+	slots  map[uint8]*slotSizes
 	ahead  int // how many keys the next page covers at least
 	bytes  int
 }
@@ -69,7 +73,7 @@ func (s *Steps) ClusterKeyspace(newLister func() Lister) *Keyspace {
 	}
 	s.LeaveBatch() // if the batch failed later, the kept pages would lack the writes of its earlier members
 	if p.listing == nil {
-		p.listing = &listing{lister: newLister(), pages: make(map[pageName]KeyPage), sizes: make(map[uint8]int64)}
+		p.listing = &listing{lister: newLister(), pages: make(map[pageName]KeyPage), sizes: make(map[uint8]int64), slots: make(map[uint8]*slotSizes)}
 	}
 	if s.keyspace == nil {
 		s.keyspace = &Keyspace{s: s, source: &clusterKeys{listing: p.listing, s: s}}
@@ -86,6 +90,13 @@ func (c *clusterKeys) size(db uint8) (int64, error) {
 		c.sizes[db] = await(c.s, db, func() (int64, resp.Error) { return c.lister.Size(db) })
 	}
 	return c.sizes[db], nil
+}
+
+func (c *clusterKeys) slotSizes(db uint8) *slotSizes {
+	if c.slots[db] == nil {
+		c.slots[db] = collectSlotSizes(await(c.s, db, func() (iter.Seq2[uint64, int64], resp.Error) { return c.lister.SlotSizes(db) }))
+	}
+	return c.slots[db]
 }
 
 // await calls a Lister about a database. The wait does not count as the script's time.

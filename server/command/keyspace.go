@@ -12,6 +12,8 @@ import (
 type Keyspace struct {
 	s      *Steps
 	source keySource
+
+	weights map[uint8]*slotWeights // of the databases in which the script has drawn a key
 }
 
 // keySource is the part of a Keyspace that differs between a standalone node and a cluster.
@@ -22,6 +24,8 @@ type keySource interface {
 	cursor(key object.KeyRef) uint64
 	// size returns the number of keys, without the operation's writes.
 	size(db uint8) (int64, error)
+	// slotSizes divides size among the slots. The caller must not change the result.
+	slotSizes(db uint8) *slotSizes
 }
 
 // keyQuery asks for a page of about count keys.
@@ -89,40 +93,6 @@ func (k *Keyspace) InSlot(slot object.Slot, most int, fn func(name []byte) (kept
 func (k *Keyspace) page(q keyQuery, fn func(name []byte, t object.Type)) (next uint64, err error) {
 	k.s.checkStopped()
 	return k.source.scan(q, fn)
-}
-
-// Random returns a random key of db; false if it has none. It draws a slot, and then a place in the first slot from there on that has keys.
-func (k *Keyspace) Random(db uint8) (name []byte, ok bool, err error) {
-	k.s.calls++
-	random := draw(k.s.p.rand, k.s.calls)
-	from := random % (object.SlotCount << object.HashBits)
-	if name, ok, err = k.first(db, from); err == nil && !ok {
-		name, ok, err = k.first(db, 0)
-	}
-	if err != nil || !ok {
-		return nil, false, err
-	}
-	slot := k.source.cursor(object.KeyRef{DB: db, Name: name}) >> object.HashBits
-	if other, found, err := k.first(db, slot<<object.HashBits|draw(random, 0)>>(64-object.HashBits)); err != nil || found {
-		return other, found, err
-	}
-	return name, true, nil
-}
-
-// first returns the key of db with the least cursor from a cursor on.
-func (k *Keyspace) first(db uint8, cursor uint64) (name []byte, ok bool, err error) {
-	var least uint64
-	for count := 1; ; count = min(2*count, ScanChunk) {
-		cursor, err = k.Scan(db, cursor, count, func(found []byte, _ object.Type) int {
-			if at := k.source.cursor(object.KeyRef{DB: db, Name: found}); !ok || at < least {
-				name, ok, least = bytes.Clone(found), true, at
-			}
-			return 0
-		})
-		if err != nil || ok || cursor == 0 {
-			return name, ok, err
-		}
-	}
 }
 
 // Flush deletes the keys of some databases one by one, as a write of the script. As in Redis, it causes no keyspace notifications.
@@ -244,6 +214,8 @@ func (p *Program) NeedsAll() bool { return p.needsAll }
 func (l *lockedKeys) cursor(key object.KeyRef) uint64 { return l.stored.Cursor(key) }
 
 func (l *lockedKeys) size(db uint8) (int64, error) { return l.stored.Size(db) }
+
+func (l *lockedKeys) slotSizes(db uint8) *slotSizes { return collectSlotSizes(l.stored.SlotSizes(db)) }
 
 func (l *lockedKeys) scan(q keyQuery, fn func(name []byte, t object.Type)) (next uint64, err error) {
 	s, known := l.s, &l.s.p.union
