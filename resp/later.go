@@ -107,8 +107,8 @@ var fromLater = []Command{
 	expiresFields("hpexpire", "milliseconds:integer"),
 	expiresFields("hexpireat", "unix-time-seconds:unix-time"),
 	expiresFields("hpexpireat", "unix-time-milliseconds:unix-time"),
-	ofFields("httl", "7.4.0", readsFields, "nondeterministic_output"),
-	ofFields("hpttl", "7.4.0", readsFields, "nondeterministic_output"),
+	ofFields("httl", "7.4.0", readsFields),
+	ofFields("hpttl", "7.4.0", readsFields),
 	ofFields("hexpiretime", "7.4.0", readsFields),
 	ofFields("hpexpiretime", "7.4.0", readsFields),
 	ofFields("hpersist", "7.4.0", KeyRW|KeyUpdate),
@@ -141,13 +141,12 @@ const (
 )
 
 // ofFields is a command whose arguments are a key and the names of fields.
-func ofFields(name, since string, key KeyFlags, tips ...string) Command {
+func ofFields(name, since string, key KeyFlags) Command {
 	c := Command{
 		Name: name, Arity: -5,
 		Flags:    Write | Fast,
 		FirstKey: 1, LastKey: 1, Step: 1,
 		Categories: CatWrite | CatHash | CatFast,
-		Tips:       tips,
 		KeySpecs:   firstKey(key),
 		Docs:       &Doc{Since: since, Group: "hash", Args: "key#0 " + fieldNames},
 	}

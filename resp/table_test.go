@@ -2,6 +2,7 @@ package resp
 
 import (
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -27,12 +28,40 @@ func TestRowsAndDocsEqualRedis(t *testing.T) {
 		if c.Is(Blocking) || c.Name == "wait" { // scripts may call them since Redis 7.2
 			row.Elems[2].Elems = slices.DeleteFunc(row.Elems[2].Elems, func(flag Value) bool { return flag.Str == "noscript" })
 		}
-		if got, want := wire(facts(c.Row())), wire(facts(sortedSubs(row))); got != want {
+		if got, want := wire(facts(withoutTips(c.Row()))), wire(facts(withoutTips(sortedSubs(row)))); got != want {
 			t.Errorf("COMMAND INFO %s:\n got %q\nwant %q", c.Name, got, want)
 		}
 		doc := r.do("COMMAND", "DOCS", c.Name).Elems[1]
 		if got, want := wire(facts(c.Doc())), wire(facts(sortedSubDocs(doc))); got != want {
 			t.Errorf("COMMAND DOCS %s:\n got %q\nwant %q", c.Name, got, want)
+		}
+	}
+}
+
+// withoutTips removes the tips from a row and its subcommands, because they follow a later Redis.
+func withoutTips(row Value) Value {
+	row.Elems[7] = Set()
+	for i, sub := range row.Elems[9].Elems {
+		row.Elems[9].Elems[i] = withoutTips(sub)
+	}
+	return row
+}
+
+func TestTipsEqualRedis74(t *testing.T) {
+	recorded, err := os.ReadFile("testdata/tips.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]string{}
+	for line := range strings.Lines(string(recorded)) {
+		name, tips, _ := strings.Cut(strings.TrimSpace(line), " ")
+		want[name] = tips
+	}
+	for _, top := range slices.Concat(fromRedis, fromLater) {
+		for _, c := range append([]*Command{&top}, top.Subcommands...) {
+			if got := strings.Join(Lookup(c.Name).Tips, " "); got != want[c.Name] {
+				t.Errorf("%s has the tips %q, want %q", c.Name, got, want[c.Name])
+			}
 		}
 	}
 }

@@ -38,7 +38,7 @@ func redis72Reasons() []Reason {
 		{Name: "getkeys-arity", Text: "Redis 7.2 accepts COMMAND GETKEYS of a command without arguments", Match: func(e Exchange) bool {
 			return e.is("COMMAND") && len(e.Args) == 3 && strings.HasPrefix(e.Rondo.Text, "ERR wrong number of arguments for 'command|getkeys")
 		}},
-		{Name: "command-facts", Text: "Redis 7.2 has changed the flags, tips or arity of some commands", Match: func(e Exchange) bool {
+		{Name: "command-facts", Text: "Redis 7.2 has changed the flags or arity of some commands", Match: func(e Exchange) bool {
 			return e.sameRowsWithout(changedIn72())
 		}},
 	}
@@ -106,7 +106,6 @@ func changedIn72() []changedFact {
 	return []changedFact{
 		{arityOf, "command|getkeys command|getkeysandflags"},
 		{flagsOf, "waitaof cluster|slots cluster|shards"},
-		{tipsOf, "msetnx scan randomkey client|setname config|rewrite config|resetstat latency|reset acl|setuser acl|deluser acl|save"},
 	}
 }
 
@@ -114,7 +113,6 @@ func changedIn74() []changedFact {
 	return []changedFact{
 		{flagsOf, "wait hexpire hexpireat hpexpire hpexpireat"},
 		{categoriesOf, "wait waitaof"},
-		{tipsOf, "httl hpttl"},
 		{keySpecsOf, "sinterstore"},
 	}
 }

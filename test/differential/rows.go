@@ -3,6 +3,7 @@ package differential
 import (
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // subcommandsOf is the place of the subcommands' rows in a row of COMMAND, its
@@ -32,6 +33,9 @@ func rowsAgree(a, b Reply) bool {
 	return true
 }
 
+// laterTips are the commands whose tips Redis has corrected after 7.0. A test of package resp compares their tips with Redis 7.4.
+const laterTips = "msetnx scan randomkey client|setname config|rewrite config|resetstat latency|reset acl|setuser acl|deluser acl|save"
+
 func rowAgrees(a, b Reply) bool {
 	if len(a.Elems) != len(b.Elems) || !rowsAgree(a.Elems[subcommandsOf], b.Elems[subcommandsOf]) {
 		return false
@@ -39,6 +43,9 @@ func rowAgrees(a, b Reply) bool {
 	a.Elems, b.Elems = slices.Clone(a.Elems[:subcommandsOf]), slices.Clone(b.Elems[:subcommandsOf])
 	if name := a.Elems[0].Text; name == "zrank" || name == "zrevrank" {
 		a.Elems[1] = b.Elems[1] // the arity: Redis 7.0 lacks WITHSCORE
+	}
+	if slices.Contains(strings.Fields(laterTips), a.Elems[0].Text) {
+		a.Elems[tipsOf] = b.Elems[tipsOf]
 	}
 	return unordered(withoutNotes(a)) == unordered(withoutNotes(b))
 }

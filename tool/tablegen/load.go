@@ -51,6 +51,24 @@ func texts(v resp.Value) []string {
 	return out
 }
 
+// tips returns the tips that a command has in Redis 7.4, the version that Rondo reports. Cluster clients route by them, and a wrong tip
+// of Redis 7.0 lets them split MSETNX.
+func tips(name string, ofRedis70 []string) []string {
+	switch name {
+	case "acl|deluser", "acl|save", "acl|setuser", "client|setname", "config|resetstat", "config|rewrite":
+		return []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
+	case "latency|reset":
+		return []string{"request_policy:all_nodes", "response_policy:agg_sum"}
+	case "msetnx":
+		return nil
+	case "randomkey":
+		return []string{"request_policy:all_shards", "response_policy:special", "nondeterministic_output"}
+	case "scan":
+		return []string{"nondeterministic_output", "request_policy:special", "response_policy:special"}
+	}
+	return ofRedis70
+}
+
 func command(row, doc resp.Value) (*resp.Command, error) {
 	e := row.Elems
 	if len(e) != 10 {
@@ -62,7 +80,7 @@ func command(row, doc resp.Value) (*resp.Command, error) {
 		FirstKey: int(e[3].Int),
 		LastKey:  int(e[4].Int),
 		Step:     int(e[5].Int),
-		Tips:     texts(e[7]),
+		Tips:     tips(e[0].Str, texts(e[7])),
 		Docs:     documentation(doc),
 	}
 	var err error

@@ -1,6 +1,7 @@
 // Command tablegen prints the table of commands of package resp from what a
 // running redis-server says in COMMAND INFO and COMMAND DOCS. It takes only the
 // facts of the protocol. The sentences are written by hand, in resp/texts.txt.
+// The tips are corrected to those of Redis 7.4.
 //
 //	tablegen -server redis-server -out dir     starts a server of its own
 //	tablegen -addr 127.0.0.1:6379 -out dir     asks one that runs
