@@ -37,7 +37,7 @@ an endpoint or a node (RONDO_ADDR), the settings come from /etc/rondo/rondo.yml.
 		Args: help.KnownCommand,
 		RunE: help.PrintAndFail,
 	}
-	cmd.AddCommand(newBackupList(p), newBackupVerify(p), newBackupPrune(p), newBackupKeygen(p), newRestoreKeys(p))
+	cmd.AddCommand(newBackupList(p), newBackupVerify(p), help.NeverSuggest(newBackupPrune(p)), newBackupKeygen(p), help.NeverSuggest(newRestoreKeys(p)))
 	return cmd
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -46,15 +47,30 @@ func TestServerHelpGroupsEverySetting(t *testing.T) {
 	}
 }
 
-func TestEveryCommandIsSuggested(t *testing.T) {
+// Only a harmless command is suggested. A new command of rondo admin counts as a change, unless it is listed as harmless.
+func TestOnlyHarmlessCommandsAreSuggested(t *testing.T) {
+	harmless := []string{"node list", "node id", "ring status", "ring wait", "top", "usage", "advise", "repair", "audit", "scrub", "backup"}
 	eachCommand(newRoot(cli.Process{}), func(cmd *cobra.Command, words []string) {
 		if len(words) == 0 {
 			return
 		}
 		name := cmd.Name()
+		path, admin := strings.CutPrefix(strings.Join(words, " "), "admin ")
+		changes := slices.Contains([]string{"import", "backup prune", "backup restore-keys", "tier erase"}, path)
+		if admin && !cmd.HasSubCommands() {
+			changes = !slices.Contains(harmless, path)
+		}
 		words[len(words)-1] = name[1:2] + name[:1] + name[2:]
-		if code, _, errs := command(t, nil, words...); code != 1 || !strings.Contains(errs, `did you mean "`+name+`"?`) {
+		if code, _, errs := command(t, nil, words...); code != 1 || strings.Contains(errs, `did you mean "`+name+`"?`) == changes {
 			t.Errorf("%s: exit status %d: %s", words, code, errs)
+		}
+		if !changes {
+			return
+		}
+		for _, line := range [][]string{{name + "x"}, {"admin", name + "x"}, {"config", name}} {
+			if _, _, errs := command(t, nil, line...); strings.Contains(errs, cmd.CommandPath()+`"`) {
+				t.Errorf("%s: %s", line, errs)
+			}
 		}
 	})
 }
@@ -66,7 +82,10 @@ func TestMistakes(t *testing.T) {
 		"ring status --watch":                 `did you mean "rondo admin ring status"?`,
 		"bench compare --rounds 1":            "the program rondo-bench",
 		"scrbu":                               `did you mean "rondo admin scrub"?`,
-		"backup restore":                      `"rondo restore" or "rondo admin restore"`,
+		"backup restore":                      `did you mean "rondo restore"? (see rondo admin --help)`,
+		"admin compact":                       `for "rondo admin" (see rondo admin --help)`,
+		"admin commit":                        `for "rondo admin" (see rondo admin ring --help)`,
+		"ring commit":                         `for "rondo" (see rondo admin ring --help)`,
 		"server -p 7000":                      "Use --listen",
 		"server --password x":                 "Use --requirepass",
 		"start":                               `did you mean "server"?`,

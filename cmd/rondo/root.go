@@ -26,7 +26,7 @@ func newRoot(p cli.Process) *cobra.Command {
 	}
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), admin.New(p, newNodeID(p)), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), newImport(p), newCompareServers(p), newCheck(p), newConfig(p), newVersion())
+	root.AddCommand(newServer(p), endWithTerminal(newDev(p)), admin.New(p, newNodeID(p)), newCert(), newRepository(p), newRestore(p), newTierStores(p), newExport(p), help.NeverSuggest(newImport(p)), newCompareServers(p), newCheck(p), newConfig(p), newVersion())
 	root.AddCommand(admin.NewStatus(p), newUpgrade(p), newMan())
 	help.GroupCommands(root, "Run", "server", "dev", "config", "cert")
 	help.GroupCommands(root, "Operate", "status", "admin", "backup", "restore", "tier", "upgrade")

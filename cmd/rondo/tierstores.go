@@ -31,7 +31,7 @@ As there, the settings can come from /etc/rondo/rondo.yml.`,
 		Args: help.KnownCommand,
 		RunE: help.PrintAndFail,
 	}
-	cmd.AddCommand(newStoreList(p), newStoreErase(p))
+	cmd.AddCommand(newStoreList(p), help.NeverSuggest(newStoreErase(p)))
 	return cmd
 }
 

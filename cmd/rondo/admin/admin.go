@@ -34,6 +34,7 @@ func New(p cli.Process, nodeID *cobra.Command) *cobra.Command {
 	help.GroupCommands(cmd, "Inspect and change the cluster", "node", "ring", "top", "usage", "advise", "tier")
 	help.GroupCommands(cmd, "Check and repair data", "repair", "audit", "scrub")
 	help.GroupCommands(cmd, "Backups", "backup", "restore")
+	help.SuggestOnly(cmd, "node list", "node id", "ring status", "ring wait", "top", "usage", "advise", "repair", "audit", "scrub", "backup")
 	ring.SuggestFor = []string{"cluster"}
 	return cmd
 }

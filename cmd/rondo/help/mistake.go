@@ -151,22 +151,53 @@ func ShellWord(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// unknownCommand returns the error for words that name no subcommand of cmd. It suggests commands from any level.
+// neverSuggestKey is the annotation of a command that changes a cluster or deletes data.
+const neverSuggestKey = "help-never-suggest"
+
+// NeverSuggest keeps cmd out of the suggestions for an unknown command, and returns cmd. People run a suggestion without reading its help.
+func NeverSuggest(cmd *cobra.Command) *cobra.Command {
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
+	cmd.Annotations[neverSuggestKey] = "yes"
+	return cmd
+}
+
+// SuggestOnly calls NeverSuggest for each command below parent, except for groups and the commands with these paths below parent.
+func SuggestOnly(parent *cobra.Command, paths ...string) {
+	for _, cmd := range descendants(parent) {
+		if !cmd.HasSubCommands() && !slices.Contains(paths, strings.TrimPrefix(cmd.CommandPath(), parent.CommandPath()+" ")) {
+			NeverSuggest(cmd)
+		}
+	}
+}
+
+// unknownCommand returns the error for words that name no subcommand of cmd. It suggests commands from any level. If the word is the
+// exact name of a command that is never suggested, it points to the help that lists the command.
 func unknownCommand(cmd *cobra.Command, words []string) error {
 	text := fmt.Sprintf("unknown command %q for %q", words[0], cmd.CommandPath())
+	word, listing := strings.ToLower(words[0]), cmd
 	var names []string
-	for _, meant := range suggestions(cmd, strings.ToLower(words[0])) {
-		name := meant.Name()
+	for _, meant := range suggestions(cmd, word) {
+		name, exact := meant.Name(), meant.Name() == word
 		if meant.Parent() != cmd {
-			below, _, _ := meant.Find(words[1:]) // it returns the deepest command that it has found
-			name = below.CommandPath()
+			meant, _, _ = meant.Find(words[1:]) // it returns the deepest command that it has found
+			name = meant.CommandPath()
 		}
-		names = append(names, strconv.Quote(name))
+		switch {
+		case meant.Annotations[neverSuggestKey] == "":
+			names = append(names, strconv.Quote(name))
+		case exact:
+			listing = meant.Parent()
+		}
 	}
-	if len(names) == 0 {
-		return fmt.Errorf("%s (see %s --help)", text, cmd.CommandPath())
+	if len(names) > 0 {
+		text += "; did you mean " + strings.Join(names, " or ") + "?"
 	}
-	return errors.New(text + "; did you mean " + strings.Join(names, " or ") + "?")
+	if len(names) == 0 || listing != cmd {
+		text += " (see " + listing.CommandPath() + " --help)"
+	}
+	return errors.New(text)
 }
 
 // suggestions prefers a word at the wrong level to a misspelt word, and then the commands nearest to cmd.
