@@ -1,7 +1,7 @@
 // Package redisconf translates the configuration of a Redis or Valkey server into Rondo's settings.
 //
 //	redis.conf, its includes, its aclfile ── Read ──────┐
-//	                                                    ├─> []Directive ── Translate ─> Translation ── WriteYAML
+//	the arguments of redis-server ───── ReadCommandLine ┼─> []Directive ── Translate ─> Translation ── WriteYAML
 //	CONFIG GET *, ACL LIST ──────────────── FromServer ─┘
 //
 // Invariants:

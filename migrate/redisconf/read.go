@@ -134,6 +134,11 @@ func (r *reader) line(line, place, beside string) error {
 	for _, w := range words[1:] {
 		d.Args = append(d.Args, string(w))
 	}
+	return r.add(d, beside)
+}
+
+// add takes the next directive, and reads the files that it includes.
+func (r *reader) add(d Directive, beside string) error {
 	if len(d.Args) > 1 && d.Args[0] == "=" {
 		return d.errorf(`expected the value directly after %s, without "="`, d.Name)
 	}
