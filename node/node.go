@@ -66,6 +66,8 @@ type Options struct {
 	Source func(setting string) string
 	// Reload returns the settings that the next start would get. It may be nil.
 	Reload func() (conf.Config, error)
+	// OpenPorts are the numbers of the client ports to which protected mode does not apply while the node is standalone.
+	OpenPorts []int
 	// restarted says that an earlier node of this process has started with the same settings, which may be out of date.
 	restarted bool
 	// Embedded says that the process belongs to another program, and goes on after the node has stopped.
@@ -217,7 +219,8 @@ func Start(ctx context.Context, cfg conf.Config, o Options) (_ *Node, err error)
 	if err = ln.bindSentinel(ctx, host, cfg); err != nil {
 		return nil, err
 	}
-	if n.server, err = newServer(cfg, ln, n); err != nil {
+	n.server, err = newServer(cfg, ln, o.OpenPorts, n)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.standby(cfg).Tidy(); err != nil {

@@ -79,7 +79,7 @@ func replicaAt(address string) *topology.Replica {
 	return &topology.Replica{Host: host, Port: port}
 }
 
-func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
+func newServer(cfg conf.Config, ln listeners, openPorts []int, n *Node) (*server.Server, error) {
 	host, port, err := splitHostPort(n.advertise)
 	if err != nil {
 		return nil, fmt.Errorf("setting advertise: %w", err)
@@ -97,7 +97,7 @@ func newServer(cfg conf.Config, ln listeners, n *Node) (*server.Server, error) {
 	o := server.Options{
 		Node: n.core, Keys: n.core.Keyspace(), Logger: n.log,
 		Cluster: ln.clients, Forward: ln.forward, Socket: ln.socket, Ports: ln.ports, Admin: ln.admin, AdminRoutes: n.adminRoutes,
-		ClusterReplica: ln.replica, NoClusterCommands: ln.noClusterCommands,
+		ClusterReplica: ln.replica, NoClusterCommands: ln.noClusterCommands, OpenPorts: openPorts,
 		Collectors: n.collectors(cfg.MemoryLimit), NoProfiles: n.embedded,
 		Topology: topology.NewRingOfOne(founding.FirstEpoch, self),
 		TLS:      ln.clientTLS, AdminGuard: ln.guardWith(n.api.GuardProfiles), ShowsUsers: n.api.ShowsUsers,

@@ -32,6 +32,8 @@ type Options struct {
 	Forward net.Listener
 	// NoClusterCommands serves Cluster like Forward.
 	NoClusterCommands bool
+	// OpenPorts are the numbers of the client ports to which protected mode does not apply while the node is standalone.
+	OpenPorts []int
 	// ClusterReplica is served like a replica of Cluster in a Redis Cluster; nil: none. Topology must have it as this node's Replica.
 	ClusterReplica net.Listener
 	// Socket is a Unix socket that is served and closed like Forward, but without TLS; nil: none.

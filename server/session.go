@@ -108,7 +108,7 @@ type session struct {
 
 // admit returns the session of a new connection to a port, or the reason why it is rejected.
 func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
-	if s.protects(c.RemoteAddr()) {
+	if s.protects(c.RemoteAddr()) && !s.isOpenPort(p.ln) {
 		return nil, resp.ErrProtected
 	}
 	client := newSession(s, p.mode, c)
@@ -130,6 +130,12 @@ func (s *Server) admit(p clientPort, c *conn.Conn) (conn.Handler, resp.Error) {
 // protects reports whether protected mode refuses a client's address.
 func (s *Server) protects(remote net.Addr) bool {
 	return s.live.Load().ProtectedMode && s.users.Open() && !isLoopback(remote)
+}
+
+// isOpenPort reports whether a listener is exempt from protected mode: see Options.OpenPorts.
+func (s *Server) isOpenPort(ln net.Listener) bool {
+	at, isTCP := ln.Addr().(*net.TCPAddr)
+	return isTCP && slices.Contains(s.opt.OpenPorts, at.Port) && s.topology().Standalone()
 }
 
 // newSession makes the session of an accepted connection.
