@@ -10,6 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/rondokv/rondo/cmd/rondo/cli"
 	_ "github.com/rondokv/rondo/cmd/rondo/malloc" // tunes C's allocator
@@ -37,11 +38,8 @@ in the file that --config names; docs/configuration.md lists them.`,
 			if err != nil {
 				return err
 			}
-			stdout, stderr := queued(p.Out, l.Config), queued(p.Err, l.Config)
-			defer stderr.Close()
-			defer stdout.Close()
-			if err := serve(cmd.Context(), l, reloader(cmd, l, p.Env), cli.Process{Env: p.Env, Out: stdout, Err: stderr}); err != nil {
-				return cli.ExitStatus(cli.PrintError(stderr, "rondo", err)) // through the queue, or a blocked reader would keep the process alive
+			if status := runNode(cmd.Context(), l, serveOptions{reload: reloader(cmd.Flags(), l, p.Env)}, p); status != 0 {
+				return cli.ExitStatus(status)
 			}
 			return nil
 		},
@@ -50,13 +48,31 @@ in the file that --config names; docs/configuration.md lists them.`,
 	return cmd
 }
 
+// serveOptions are what a node needs besides its settings.
+type serveOptions struct {
+	reload    func() (conf.Config, error) // see node.Options
+	openPorts []int                       // see node.Options
+	readyLine string                      // printed after each start, at every log level
+}
+
+// runNode is serve with output that never blocks. It returns the exit status.
+func runNode(ctx context.Context, l conf.Loaded, o serveOptions, p cli.Process) int {
+	stdout, stderr := queued(p.Out, l.Config), queued(p.Err, l.Config)
+	defer stderr.Close()
+	defer stdout.Close()
+	if err := serve(ctx, l, o, cli.Process{Env: p.Env, Out: stdout, Err: stderr}); err != nil {
+		return cli.PrintError(stderr, "rondo", err) // through the queue, or a blocked reader would keep the process alive
+	}
+	return 0
+}
+
 // reloader returns node.Options.Reload for a node that has started with l.
-func reloader(cmd *cobra.Command, l conf.Loaded, env []string) func() (conf.Config, error) {
+func reloader(flags *pflag.FlagSet, l conf.Loaded, env []string) func() (conf.Config, error) {
 	if info, err := os.Stat(l.File); err == nil && !info.Mode().IsRegular() { // a pipe can be read only once
 		return nil
 	}
 	return func() (conf.Config, error) {
-		l, err := conf.Load(cmd.Flags(), "", env)
+		l, err := conf.Load(flags, "", env)
 		if err != nil {
 			return conf.Config{}, err
 		}
@@ -68,7 +84,7 @@ func reloader(cmd *cobra.Command, l conf.Loaded, env []string) func() (conf.Conf
 }
 
 // serve runs a node until ctx ends, the node fails or a client shuts it down.
-func serve(ctx context.Context, l conf.Loaded, reload func() (conf.Config, error), p cli.Process) (err error) {
+func serve(ctx context.Context, l conf.Loaded, options serveOptions, p cli.Process) (err error) {
 	cfg, err := l.Resolve(conf.Probe(l.Dir))
 	if err != nil {
 		return err
@@ -95,10 +111,13 @@ func serve(ctx context.Context, l conf.Loaded, reload func() (conf.Config, error
 	cfg = node.LimitClients(cfg, log.Logger)
 	defer node.GovernCores(cfg, p.Env)()
 	o := node.Options{Log: log.Logger, LogLevel: log.level, Out: p.Out, Version: version(), Source: l.Source, Lender: lender, AskedClients: l.MaxClients}
-	o.Reload = reload
+	o.Reload, o.OpenPorts = options.reload, options.openPorts
 	return node.Run(ctx, cfg, o, func(n *node.Node) {
 		if cfg.LogFormat == conf.LogText {
 			_, _ = fmt.Fprint(p.Out, welcome(n.Info())) // a closed stdout is no reason not to serve
+		}
+		if options.readyLine != "" {
+			_, _ = fmt.Fprintln(p.Out, options.readyLine)
 		}
 	})
 }

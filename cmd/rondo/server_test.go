@@ -16,7 +16,7 @@ func TestReloadSeesWhatTheNextStartWould(t *testing.T) {
 	if err := cmd.Flags().Set("config", file); err != nil {
 		t.Fatal(err)
 	}
-	reload := reloader(cmd, conf.Loaded{Config: conf.Config{File: file}}, nil)
+	reload := reloader(cmd.Flags(), conf.Loaded{Config: conf.Config{File: file}}, nil)
 	for text, valid := range map[string]bool{
 		"name: a": true, "nmae: a": false, "log.file: " + dir + "/log": true, "log.file: " + dir + "/gone/log": false, "log.file: " + dir: false,
 	} {
@@ -30,7 +30,7 @@ func TestReloadSeesWhatTheNextStartWould(t *testing.T) {
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("the check has created %v", left)
 	}
-	if reloader(cmd, conf.Loaded{Config: conf.Config{File: os.DevNull}}, nil) != nil {
+	if reloader(cmd.Flags(), conf.Loaded{Config: conf.Config{File: os.DevNull}}, nil) != nil {
 		t.Error("a device is read again")
 	}
 }

@@ -21,6 +21,7 @@ x-node: &node
   stop_grace_period: 1m
   # The node sizes its caches by this limit.
   mem_limit: 1g
+  user: "10001:10001"
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -31,6 +32,7 @@ services:
     image: rondo
     pull_policy: build
     build: {context: ../.., dockerfile: deploy/container/Dockerfile}
+    user: "10001:10001"
     entrypoint: [sh, -c]
     command: ["test -e /etc/rondo/ring/nodes/rondo3/rondo.yml || rondo cert create --out /etc/rondo/ring rondo1 rondo2 rondo3"]
     volumes: ["certs:/etc/rondo"]

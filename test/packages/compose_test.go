@@ -3,6 +3,7 @@
 package packages
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"syscall"
@@ -12,6 +13,7 @@ import (
 // service has the fields of a compose file that the test obeys.
 type service struct {
 	Entrypoint, Command []string
+	User                string
 	Environment         map[string]string
 	Healthcheck         struct{ Test []string }
 	Volumes             []struct {
@@ -81,7 +83,7 @@ func (c compose) create(name, ip string) *container {
 	if s.Entrypoint == nil {
 		s.Entrypoint = c.image.entrypoint
 	}
-	created := &container{name: name, ip: ip, user: c.image.user, argv: slices.Concat(s.Entrypoint, s.Command)}
+	created := &container{name: name, ip: ip, user: cmp.Or(s.User, c.image.user), argv: slices.Concat(s.Entrypoint, s.Command)}
 	for variable, value := range s.Environment {
 		created.env = append(created.env, variable+"="+value)
 	}

@@ -26,11 +26,13 @@ type engine struct {
 	started int
 }
 
-// image is the last stage of the Dockerfile. Its base is made of this machine's BusyBox and curl, which Alpine has too.
+// image is the last stage of the Dockerfile. Its base is made of this machine's BusyBox, curl and redis-cli, whose like Alpine has.
 type image struct {
 	root, user string
 	env        []string
 	entrypoint []string
+	command    []string
+	workDir    string
 }
 
 const gateway = "10.88.0.1"
@@ -38,7 +40,7 @@ const gateway = "10.88.0.1"
 func address(n int) string { return fmt.Sprint("10.88.0.", n) }
 
 func newEngine(t *testing.T) *engine {
-	needFullRun(t, "busybox", "curl", "nsenter", "redis-cli")
+	needFullRun(t, "busybox", "curl", "nsenter", "redis-cli", "setpriv")
 	run(t, "sh", "-ec", "ip link add containers address 02:00:00:00:00:01 type bridge; ip address add "+gateway+"/24 dev containers; ip link set containers up")
 	t.Cleanup(func() { run(t, "ip", "link", "delete", "containers") })
 	e := &engine{t: t, image: newImage(t), hosts: t.TempDir() + "/hosts", records: map[string]string{}}
@@ -57,19 +59,27 @@ func newImage(t *testing.T) image {
 	}
 	im := image{root: t.TempDir(), user: line("USER"), env: append(strings.Fields(line("ENV")), "PATH=/usr/sbin:/usr/bin:/sbin:/bin")}
 	must(t, json.Unmarshal([]byte(line("ENTRYPOINT")), &im.entrypoint))
+	must(t, json.Unmarshal([]byte(line("CMD")), &im.command))
+	im.workDir = line("WORKDIR")
+	layout := regexp.MustCompile(`(?m)^RUN (install (.*\\\n)*.*)`).FindStringSubmatch(stage)
+	if layout == nil {
+		t.Fatal("the Dockerfile has no line RUN install")
+	}
 	binary := os.Getenv(binaryVariable)
 	if binary == "" {
 		binary = unpack(t, runtime.GOARCH) + "/bin/rondo"
 	}
 	run(t, "sh", "-ec", `cd "$1"; chmod 755 .; mkdir -p bin dev etc proc usr/bin; touch dev/null etc/hosts
-for program in $(command -v busybox) $(command -v curl); do
+for program in $(command -v busybox) $(command -v curl) $(command -v redis-cli) $(command -v install) $(command -v setpriv); do
 	cp $program bin
 	for library in $(ldd $program | grep -o '/[^ ]*'); do cp --parents $library .; done
 done
 for applet in $(busybox --list); do [ -e bin/$applet ] || ln -s busybox bin/$applet; done
 cp "$2" usr/bin/rondo
-for dir in $4; do install -d -o ${3%:*} -g ${3#*:} -m 700 .$dir; done`,
-		"sh", im.root, binary, im.user, line(" && install -d -o rondo -g rondo -m 700"))
+cp "$3" usr/bin
+mv bin/redis-cli usr/bin/valkey-cli
+chroot . /bin/env PATH=/bin sh -ec "$4"`,
+		"sh", im.root, binary, checkout("deploy/container/docker-entrypoint.sh"), layout[1])
 	return im
 }
 
@@ -123,7 +133,7 @@ ip link set $1 master containers up; ip -n $1 address add $2/24 dev eth0; ip -n 
 	}
 	c.env = slices.Concat(e.image.env, c.env)
 	cmd := exec.Command("nsenter", slices.Concat([]string{"--net=/run/netns/" + network, "sh", "-ec", script + `exec env -i "$@"`, "sh"},
-		c.env, []string{"chroot", "--userspec=" + c.user, root}, c.argv)...)
+		c.env, []string{"chroot", "--userspec=" + c.user, root, "sh", "-c", `cd "$0" && exec "$@"`, e.image.workDir}, c.argv)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID}
 	c.daemon = background(e.t, c.name+" at "+c.ip, cmd)
 	return c

@@ -7,6 +7,7 @@
 //   - The binaries of the .tar.gz and of "go install" serve a ring. That of the other architecture runs under qemu-user.
 //   - The compose file runs with its own commands, variables and mounts. Docker Compose reads the file, and the test plays the
 //     container engine and DNS.
+//   - The image runs with the commands, health checks and volumes of Redis's image, on the same engine.
 //   - Helm renders the chart. Package kubernetes runs it.
 //
 // Variables:
@@ -15,5 +16,5 @@
 //	PACKAGES_MIRROR  its source (the mirror in this machine's configuration of apt)
 //	PACKAGES_DIST    where the packages are kept; they are built only if it does not exist (a temporary directory)
 //	UPGRADE_FROM     the binary of the last release (built from the git history)
-//	PACKAGES_BINARY  a rondo binary for the containers; nothing is built then, so add -run 'Chart|Compose'
+//	PACKAGES_BINARY  a rondo binary for the containers; nothing is built then, so add -run 'Chart|Compose|Image'
 package packages

@@ -189,6 +189,7 @@ func eventually(t *testing.T, argv ...string) string {
 type daemon struct {
 	cmd    *exec.Cmd
 	exited chan struct{}
+	log    string // the file with its output
 }
 
 // background starts cmd. A test that fails shows the end of its output.
@@ -198,7 +199,7 @@ func background(t *testing.T, name string, cmd *exec.Cmd) *daemon {
 	must(t, err)
 	cmd.Stdout, cmd.Stderr = log, log
 	must(t, errors.Join(cmd.Start(), log.Close()))
-	d := &daemon{cmd: cmd, exited: make(chan struct{})}
+	d := &daemon{cmd: cmd, exited: make(chan struct{}), log: log.Name()}
 	go func() {
 		_ = cmd.Wait() // stop returns the status
 		close(d.exited)
