@@ -207,7 +207,7 @@ func (s *session) resolve(args [][]byte) (*entry, resp.Error) {
 	if len(e.subs) > 0 && len(args) > 1 {
 		container := e
 		if e = container.sub(args[1]); e == nil {
-			return nil, resp.UnknownSubcommand(args[0], args[1])
+			return nil, command.ExplainUnknown(resp.UnknownSubcommand(args[0], args[1]), args[0], args[1])
 		}
 	}
 	switch {

@@ -40,7 +40,7 @@ func scriptDebug(_ *session, c *resp.Command, args [][]byte) resp.Value {
 	case resp.EqualFold(args[2], "no"):
 		return resp.OK()
 	case resp.EqualFold(args[2], "yes"), resp.EqualFold(args[2], "sync"):
-		return resp.NotSupported(c.Name, "there is no debugger").Value()
+		return resp.NotSupported(c.Name, "there is no debugger; use redis.log, or watch the script's commands with MONITOR").Value()
 	}
 	return resp.Errf("ERR Use SCRIPT DEBUG YES/SYNC/NO")
 }

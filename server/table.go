@@ -62,13 +62,14 @@ func rows() []row {
 
 // The reasons for refusing commands of Redis, and what to use instead.
 const (
-	whyDurable = "every write is handed to the log before it is acknowledged; choose when the log is synced with the 'durability' setting (always, everysec, no)"
-	whySave    = whyDurable + "; for a copy of the data, run 'rondo admin backup'"
-	whyNoRoles = "no node is a master or a replica of another; nodes join a ring with 'rondo server --join'"
-	whySlots   = "slots are placed by the ring itself; see 'rondo admin ring' for plans"
-	whyEpoch   = "epochs are decided by the ring itself"
-	whyModule  = "modules cannot be loaded; commands are built in"
-	whyACLFile = "there is no ACL file; ACL SETUSER and ACL DELUSER are durable at once, on all nodes"
+	whyDurable    = "every write is handed to the log before it is acknowledged; choose when the log is synced with the 'durability' setting (always, everysec, no)"
+	whySave       = whyDurable + "; for a copy of the data, run 'rondo admin backup'"
+	whyNoRoles    = "no node is a master or a replica of another; nodes join a ring with 'rondo server --join'"
+	whyNoFailover = "other replicas take over when a node stops; to take a node out for good, run 'rondo admin node leave'"
+	whySlots      = "slots are placed by the ring itself; see 'rondo admin ring' for plans"
+	whyEpoch      = "the cluster decides its epochs; 'rondo admin ring status' shows the current epoch"
+	whyModule     = "modules cannot be loaded; JSON and Bloom filters are built in, and FUNCTION LOAD adds your own code"
+	whyACLFile    = "there is no ACL file; ACL SETUSER and ACL DELUSER are durable at once, on all nodes"
 )
 
 func connectionRows() []row {
@@ -169,7 +170,7 @@ func containerRows() []row {
 		{name: "cluster|countkeysinslot", run: onRing(clusterKeysInSlot), allKeys: true, levels: true},
 		{name: "cluster|delslots", refused: whySlots},
 		{name: "cluster|delslotsrange", refused: whySlots},
-		{name: "cluster|failover", refused: whyNoRoles},
+		{name: "cluster|failover", refused: whyNoFailover},
 		{name: "cluster|flushslots", refused: whySlots},
 		{name: "cluster|forget", refused: "nodes leave by a plan; use 'rondo admin ring'"},
 		{name: "cluster|getkeysinslot", run: onRing(clusterKeysInSlot), allKeys: true, levels: true},
@@ -183,8 +184,8 @@ func containerRows() []row {
 		{name: "cluster|nodes", run: onRing(clusterMap)},
 		{name: "cluster|replicas", run: onRing(clusterReplicas), describes: true},
 		{name: "cluster|replicate", refused: whyNoRoles},
-		{name: "cluster|reset", refused: "a node gets a new identity from an empty data directory"},
-		{name: "cluster|saveconfig", refused: "the ring is stored durably by itself"},
+		{name: "cluster|reset", refused: "run 'rondo admin node leave'; a node gets a new identity from an empty data directory"},
+		{name: "cluster|saveconfig", refused: "the cluster stores its membership at each change; 'rondo admin ring status' shows it"},
 		{name: "cluster|set-config-epoch", refused: whyEpoch},
 		{name: "cluster|setslot", refused: whySlots},
 		{name: "cluster|shards", run: onRing(clusterMap)},
@@ -246,9 +247,9 @@ func refusedRows() []row {
 		{name: "save", refused: whySave},
 
 		{name: "pfdebug", refused: "it is an internal command of Redis; GET returns the bytes of a HyperLogLog"},
-		{name: "pfselftest", refused: "it is an internal command of Redis; it tests no data"},
+		{name: "pfselftest", refused: "it is an internal command of Redis; 'rondo admin scrub' checks the stored data"},
 
-		{name: "failover", refused: whyNoRoles},
+		{name: "failover", refused: whyNoFailover},
 		{name: "psync", refused: export.WhyNoReplica},
 		{name: "replicaof", refused: whyNoRoles},
 		{name: "slaveof", refused: whyNoRoles},

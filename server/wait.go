@@ -75,7 +75,7 @@ func waitAOFCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	log, alone, listed := s.srv.opt.Log, s.exec.Topology.Standalone(), s.listedReplicas()
 	switch {
 	case log == nil:
-		return resp.NotSupported("waitaof", "this node has no log").Value()
+		return resp.NotSupported("waitaof", "this node has no log; use WAIT").Value()
 	case alone && (log.flush == nil || (w.local == 1 || w.replicas > 0 && listed > 0) && log.sync() == nil):
 		return reply(1, listed)
 	case alone:

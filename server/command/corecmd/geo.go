@@ -234,6 +234,8 @@ func (p *geoParser) parseSearchOption(args [][]byte) (n int, bad resp.Error) {
 		return 3, p.parseRadius(args[1:])
 	case command.IsWord(word, "bybox") && len(args) > 3 && !p.hasRadius:
 		return 4, p.parseBox(args[1:])
+	case command.IsWord(word, "bypolygon"):
+		return 0, resp.NotSupported("bypolygon", "search BYBOX with WITHCOORD, and filter the result")
 	}
 	return 0, resp.ErrSyntax
 }

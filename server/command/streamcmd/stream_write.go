@@ -65,7 +65,7 @@ func (a *addEntry) parse(args [][]byte) resp.Error {
 		}
 		if n == 0 {
 			if !a.parseID(args[0]) {
-				return errStreamID
+				return whyNoID(args[0])
 			}
 			a.fields = args[1:]
 			break
@@ -81,6 +81,14 @@ func (a *addEntry) parse(args [][]byte) resp.Error {
 		return errZeroID
 	}
 	return ""
+}
+
+// whyNoID returns the error for an argument of XADD that is neither a known option nor an id.
+func whyNoID(arg []byte) resp.Error {
+	if command.IsWord(arg, "idmp") || command.IsWord(arg, "idmpauto") {
+		return resp.NotSupported("xadd|"+string(beforeNUL(arg)), "give the entry an explicit id, so that a repeated XADD fails")
+	}
+	return errStreamID
 }
 
 func (a *addEntry) parseID(arg []byte) (ok bool) {

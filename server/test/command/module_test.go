@@ -49,13 +49,14 @@ func TestModulesAreListed(t *testing.T) {
 func TestCommandOfMissingModuleSaysSo(t *testing.T) {
 	c := servertest.NewServer(t).DialForward()
 	for name, reason := range map[string]string{
-		"FT.SEARCH": "(Rondo does not support search or indexes)", "ft._list": "(Rondo does not support search or indexes)",
-		"TS.ADD": "(Rondo does not support time series)", "VADD": "(Rondo does not support vector sets)",
-		"FT": "", "VADD.X": "", "JSON.NOTHING": "", "": "",
+		"TS.ADD": "(Rondo does not support time series; use a stream or a sorted set)",
+		"ts.get": "(Rondo does not support time series; use a stream or a sorted set)",
+		"VADD":   "(Rondo does not support vector sets; keep these keys on a Redis server)",
+		"FT":     "", "VADD.X": "", "JSON.NOTHING": "", "": "",
 	} {
 		c.Want("-ERR unknown command '"+name+"', with args beginning with: 'k' "+reason, name, "k")
 	}
-	c.Want("-ERR Unknown Redis command called from script (Rondo does not support cuckoo filters)", "EVAL", "return redis.pcall('CF.ADD', 'k', 1)", "0")
+	c.Want("-ERR Unknown Redis command called from script (Rondo does not support cuckoo filters; use BF.ADD, or a set if you delete items)", "EVAL", "return redis.pcall('CF.ADD', 'k', 1)", "0")
 }
 
 func TestModuleKeysAreDumpedScannedExpiredAndEvicted(t *testing.T) {
