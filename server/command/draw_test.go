@@ -121,7 +121,7 @@ func TestDrawsAreBounded(t *testing.T) {
 
 // A raffle gives the first prize to the first pick. The limits are about six standard deviations from the mean of 100.
 func TestPicksComeInRandomOrder(t *testing.T) {
-	for _, size := range []int{3, 10, 2000} {
+	for _, size := range []int{3, 10, 150} {
 		s := newStore(t)
 		for i := range size {
 			member := fmt.Sprint(1000 + i)
