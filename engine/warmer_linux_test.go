@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/rondokv/rondo/test/enginetest"
+	"github.com/rondokv/rondo/test/testenv"
 )
 
 func evictTables(t *testing.T, dir string) {
@@ -27,6 +28,41 @@ func evictTables(t *testing.T, dir string) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+// tmpfs refuses RWF_NOWAIT, as ZFS and FUSE do.
+func TestFileSystemWithoutNowaitIsNotCold(t *testing.T) {
+	const keys = 50
+	dir, err := os.MkdirTemp("/dev/shm", "rondo")
+	if err != nil {
+		testenv.Missing(t, "a tmpfs at /dev/shm: "+err.Error())
+	}
+	defer os.RemoveAll(dir)
+	s := mustOpen(t, dir, small(Options{}))
+	defer s.Close()
+	for i := range keys {
+		put(t, s, i, strings.Repeat("x", 1000))
+	}
+	if err := s.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	s.points.load(func() {}, nil)
+	s.cache.Clear()
+	w := Warmer{Store: s}
+	for i := range keys {
+		if i%2 == 0 && w.Fetch(enginetest.Key(i)) {
+			t.Fatalf("row %d waits for the disk", i)
+		}
+		if !has(t, s, i) {
+			t.Fatalf("row %d is missing", i)
+		}
+	}
+	if s.points.FetchedBytes() == 0 {
+		t.Fatal("no block was read")
+	}
+	if s.points.Cold() || w.Misses() > 0 {
+		t.Errorf("cold: %v, with %d misses", s.points.Cold(), w.Misses())
 	}
 }
 

@@ -160,7 +160,7 @@ func (t *Tables) readUncached(r *blockReader, f *file, h block.Handle) bool {
 	if _, err := f.disk.ReadAt(r.room(h), int64(h.Offset)); err != nil {
 		return false
 	}
-	t.countMiss(f, h)
+	t.countMiss(f)
 	return true
 }
 

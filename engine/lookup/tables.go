@@ -46,7 +46,6 @@ type Tables struct {
 	cold    atomic.Int32         // see coldReads
 	misses  atomic.Int64
 	fetched atomic.Int64 // see FetchedBytes
-	probes  atomic.Int64 // see maxProbes
 	readers sync.Pool    // of *blockReader
 	bytes   atomic.Int64 // changed under mu
 	lacking atomic.Int64 // likewise; see LackingBytes

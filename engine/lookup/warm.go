@@ -12,14 +12,11 @@ import (
 func (t *Tables) Misses() int64 { return t.misses.Load() }
 
 // countMiss is called after Find has read a block that did not seem cached.
-func (t *Tables) countMiss(f *file, h block.Handle) {
-	if t.misses.Load() > 0 || f.isRemote() || f.cached != nil && t.probes.Add(1) <= maxProbes && f.cached.ReadCached(make([]byte, 1), int64(h.Offset)) {
+func (t *Tables) countMiss(f *file) {
+	if f.cached != nil || f.isRemote() {
 		t.misses.Add(1)
 	}
 }
-
-// maxProbes is how often a block that was just read must seem uncached before the file system is no longer asked.
-const maxProbes = 16
 
 // Warm brings the block of a key into the page cache, and reports whether it was missing. Without wait it only begins the read.
 // known is false if a table is not loaded, so that Pebble must be asked. Errors are left for Find to meet.

@@ -10,11 +10,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ReadCached fills b from a file if the page cache has all the bytes, and reports whether it did. It never waits for the disk. On a file system
-// that cannot promise this it always reports false.
+// ReadCached fills b from a file if the page cache has all the bytes, and reports whether it did. It does not wait for the disk.
+//
+// Some file systems, such as tmpfs, ZFS and FUSE, cannot say whether a read would wait. Their bytes count as cached, and are read by
+// ReadSlow. Otherwise each read would look like a miss, even with all data in memory.
 func ReadCached(fd uintptr, b []byte, offset int64) bool {
 	into := unix.Iovec{Base: unsafe.SliceData(b), Len: uint64(len(b))}
 	n, _, errno := syscall.RawSyscall6(unix.SYS_PREADV2, fd, uintptr(unsafe.Pointer(&into)), 1, uintptr(offset), 0, unix.RWF_NOWAIT)
+	if errno != 0 && errno != unix.EAGAIN { // usually EOPNOTSUPP; an old kernel or a sandbox refuses the call with other errors
+		return ReadSlow(fd, b, offset)
+	}
 	return errno == 0 && int(n) == len(b)
 }
 
