@@ -108,7 +108,7 @@ func (a *Access) Add(in *object.Input, m *object.Mutation, o Options) (added []b
 
 func (a *Access) add(in *object.Input, it item) (isNew bool, err error) {
 	if l := a.layerWith(it); l != nil {
-		if !in.Alone { // as SADD does: an earlier DEL that this node has not seen must not remove the item
+		if !in.SkipsRedundant() { // as SADD does: an earlier DEL that this node has not seen must not remove the item
 			a.edit(l, it)
 		}
 		return false, nil

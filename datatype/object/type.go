@@ -31,12 +31,17 @@ const (
 	SubBloomBlock  = 11
 )
 
+// StreamWriterRows follows SubStreamState in the subs of a stream's base row and writer rows.
+const StreamWriterRows = 'w'
+
 // typeFacts is what code that serves every type knows of one type.
 type typeFacts struct {
 	name   string
 	kind   byte // see Type.Kind
 	popped bool // see Type.Popped
 	runs   int  // see Type.RunsPerCommand
+	// watched is the prefix of the subs of Type.WatchedRows. The prefix itself is not among them.
+	watched string
 }
 
 var types = [...]typeFacts{
@@ -48,7 +53,8 @@ var types = [...]typeFacts{
 	TypeSortedSet: {name: "zset", kind: SubZSetMember, popped: true, runs: 2},
 	TypeList:      {name: "list", kind: SubListElement, popped: true, runs: 2},
 	// One command reads the writer rows, a group, pending entries and both ends of the entries.
-	TypeStream: {name: "stream", kind: SubStreamEntry, runs: 8},
+	// Each change of the entries rewrites a writer row. As in Redis, WATCH ignores the groups and XSETID.
+	TypeStream: {name: "stream", kind: SubStreamEntry, runs: 8, watched: string(rune(SubStreamState)) + string(rune(StreamWriterRows))},
 	TypeJSON:   {name: "ReJSON-RL", kind: SubJSONMember, runs: 4},
 	TypeBloom:  {name: "MBbloom--", kind: SubBloomBlock},
 }
@@ -105,6 +111,18 @@ func (t Type) String() string { return t.facts().name }
 
 // Kind returns the type byte of the elements that clients see of a collection; 0 for a string or a missing key.
 func (t Type) Kind() byte { return t.facts().kind }
+
+// WatchedRows returns the few rows of a key that stand for its elements under WATCH: see KeyState.WatchedVersion. It is nil if all
+// elements count.
+func (t Type) WatchedRows() *Run {
+	prefix := t.facts().watched
+	if prefix == "" {
+		return nil
+	}
+	to := []byte(prefix)
+	to[len(to)-1]++
+	return &Run{From: []byte(prefix + "\x00"), To: to}
+}
 
 // Popped reports whether clients that wait for a key of the type take its elements away from each other, as BLPOP does.
 func (t Type) Popped() bool { return t.facts().popped }

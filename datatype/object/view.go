@@ -25,6 +25,8 @@ type Input struct {
 	First bool
 	// Ordered says that the write is a transaction, so it sees all earlier transactions, whichever node has run them.
 	Ordered bool
+	// AtQuorum says that the write level is QUORUM or LINEAR, and not sloppy. See SkipsRedundant.
+	AtQuorum bool
 	// NewFirst says that a former first node may still write with First, or may have writes that this node lacks.
 	NewFirst bool
 	// Bypass says that the view may lack a transaction of this node. The write must not continue this node's own sequences.
@@ -76,6 +78,13 @@ func (in *Input) WriteOrder() WriteOrder {
 	}
 	return WriteOrder{At: in.Stamp.HLC, Contested: in.Contested, Spanning: in.FollowsSpan}
 }
+
+// SkipsRedundant reports whether an addition that changes nothing, such as SADD of an existing member, writes nothing. It then does not
+// trigger WATCH, as in Redis. A transaction at QUORUM sees every earlier write of that level, and leaves the rows that it has read on a majority.
+//
+// Other levels write the element again. A weaker write may have missed an earlier removal, which must not undo the addition. A write at ALL
+// or EACH_QUORUM promises the element to more replicas than a transaction reads.
+func (in *Input) SkipsRedundant() bool { return in.Alone || in.Ordered && in.AtQuorum }
 
 // Now returns the operation's time in ms since the Unix epoch.
 func (in *Input) Now() int64 { return in.Stamp.HLC.UnixMilli() }
@@ -452,6 +461,29 @@ func (k *KeyState) Version() Stamp {
 	for _, sibling := range k.Conflicting() {
 		v.Inc += 1 + Incarnation(sibling.Stamp.HLC)
 	}
+	return v
+}
+
+// WatchedVersion is Version with only the WatchedRows of the key's type in place of its elements. It is zero if the view has no such row.
+// The stamps of all these rows count, because a row can arrive late, with an old stamp.
+func (k *KeyState) WatchedVersion() Stamp {
+	rows := k.Type().WatchedRows()
+	if rows == nil {
+		return Stamp{}
+	}
+	var latest Stamp
+	var sum Incarnation
+	for _, e := range k.between(rows.From, rows.To) {
+		if k.Shows(&e.Row) {
+			latest = MaxOf(latest, e.Row.Stamp)
+			sum += Incarnation(e.Row.Stamp.HLC)
+		}
+	}
+	if latest.IsZero() {
+		return Stamp{}
+	}
+	v := MaxOf(latest, MaxOf(k.Row.Version(), k.Database))
+	v.Inc += sum
 	return v
 }
 

@@ -8,12 +8,12 @@ import (
 
 // The second byte of the subs under object.SubStreamState.
 const (
-	SubConsumer   = 'c' // a consumer of a group
-	SubGroup      = 'g' // a group
-	SubOwned      = 'o' // a pending entry, by group, consumer and id
-	SubPending    = 'p' // a pending entry, by group and id
-	SubTimed      = 't' // a pending entry, by group and time of delivery
-	SubWriterRows = 'w' // the base row and the writer rows
+	SubConsumer   = 'c'                     // a consumer of a group
+	SubGroup      = 'g'                     // a group
+	SubOwned      = 'o'                     // a pending entry, by group, consumer and id
+	SubPending    = 'p'                     // a pending entry, by group and id
+	SubTimed      = 't'                     // a pending entry, by group and time of delivery
+	SubWriterRows = object.StreamWriterRows // the base row and the writer rows
 )
 
 // EntrySub returns the sub of an entry.

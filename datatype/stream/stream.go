@@ -122,6 +122,9 @@ func (s *Stream) own() *writer {
 	return &s.writers[len(s.writers)-1]
 }
 
+// HasWriters reports whether the stream has a writer row, which keeps the key a stream without entries and groups.
+func (s *Stream) HasWriters() bool { return len(s.writers) > 0 }
+
 // Create makes the key a stream, even without entries. Every other change does that too.
 func (s *Stream) Create(m *object.Mutation) {
 	value := s.own().value()
@@ -177,8 +180,8 @@ func (s *Stream) Delete(m *object.Mutation, id ID) {
 	if s.Deleted.Before(id) {
 		w := s.own()
 		w.deletes, w.deleted, s.Deleted = w.deletes+1, id, id
-		s.Create(m)
 	}
+	s.Create(m) // also for a lower id, since WATCH looks only at the writer rows
 }
 
 // Set replaces the state, for XSETID and RESTORE. What writers do without knowing of it counts on top. A floor above to.Last is lowered to it.

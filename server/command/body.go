@@ -31,7 +31,7 @@ import (
 //	options = the Admission, plus 4 for all rights except channels, 8 Report, 16 Monitored, 32 ClusterPort, 64 ClusterMode, 128 Spans
 //	end     = key | flags u8: 1 sorted set, 2 last | elements u64
 //	command = db u8 | name | count | argument ...      arguments without the name; of object|encoding all but OBJECT
-//	watched = key | hlc u64 | node u64 | incarnation u64
+//	watched = key | hlc u64 | node u64 | incarnation u64 | type u8
 //	key     = db u8 | bytes
 //	name, argument, bytes = uvarint length | bytes; counts are uvarints, integers of fixed size big-endian
 const (
@@ -88,6 +88,7 @@ func AppendMultiBody(dst []byte, commands []Invocation, watched []Watched) []byt
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.HLC))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.Node))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(w.Version.Inc))
+		dst = append(dst, byte(w.Type))
 	}
 	return dst
 }
@@ -287,10 +288,11 @@ func (r *BodyReader) multi() Op {
 	for i := range ops {
 		ops[i] = r.queued()
 	}
-	watched := make([]Watched, r.Count(2+3*8, math.MaxInt))
+	watched := make([]Watched, r.Count(2+3*8+1, math.MaxInt))
 	for i := range watched {
 		watched[i].Key = r.Key()
 		watched[i].Version = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
+		watched[i].Type = object.Type(r.Uint8())
 	}
 	if r.Err() != nil {
 		return nil

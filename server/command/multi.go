@@ -59,8 +59,11 @@ func NewMulti(ops []Op, watched []Watched) *Multi {
 	for i := range watched {
 		t.guards = append(t.guards, t.touch(watched[i].Key))
 	}
-	for _, key := range t.guards {
+	for i, key := range t.guards {
 		t.declare(object.ElementRef{Key: int(key), Count: true})
+		if rows := watched[i].Type.WatchedRows(); rows != nil { // no command loads them later
+			t.add(object.ElementRef{Key: int(key), Run: rows})
+		}
 	}
 	for key := range t.touched {
 		if t.touched[key].lacksCount() {

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -11,6 +12,8 @@ import (
 type Watched struct {
 	Key     object.KeyRef
 	Version object.Stamp // object.KeyState.Version, or the result of absence
+	// Type is set if Version is an object.KeyState.WatchedVersion, of a key of this type.
+	Type object.Type
 	// Writes is set for a missing key on a standalone node, which keeps no tombstones. It is not sent to other nodes.
 	Writes WriteRecord
 }
@@ -26,6 +29,9 @@ func (w *Watched) Absent() bool { return w.Version.Node == 0 }
 
 // changed reports whether the key may have been written since WATCH.
 func (w *Watched) changed(k *object.KeyState) bool {
+	if w.Type != object.TypeNone {
+		return k.WatchedVersion() != w.Version
+	}
 	if !w.Absent() || w.Version.IsZero() {
 		return k.Version() != w.Version
 	}
@@ -75,12 +81,17 @@ func lastTrace(k *object.KeyState) object.HLC {
 }
 
 // Watch is the operation of WATCH: it reads the versions of keys of one slot, for NewMulti to compare. The versions are its
-// reply, an array of three integers a key, so that it can run on another node.
+// reply, an array of versionInts integers a key, so that it can run on another node.
 type Watch struct {
 	Defaults
 	union Union
 	dated bool // see DateAbsence
+	// rows are the object.Type.WatchedRows of the keys that have such rows.
+	rows []object.ElementRef
 }
+
+// versionInts is how many integers of Watch's reply describe a key: the three parts of its stamp, and Watched.Type.
+const versionInts = 4
 
 // NewWatch returns the operation for keys, which may name one more than once.
 func NewWatch(keys []object.KeyRef) *Watch {
@@ -91,7 +102,8 @@ func NewWatch(keys []object.KeyRef) *Watch {
 	return w
 }
 
-// DateAbsence makes the version of a missing key show later writes, even if the key is missing again.
+// DateAbsence makes the version of a missing key show later writes, even if the key is missing again. It also makes a version ignore
+// the rows that the WATCH command ignores: see object.Type.WatchedRows.
 func (w *Watch) DateAbsence() { w.dated = true }
 
 // Reads implements Op. A version is that of all elements too.
@@ -100,31 +112,60 @@ func (w *Watch) Reads() object.ReadSet {
 	for i := range elements {
 		elements[i] = object.ElementRef{Key: i, Count: true}
 	}
-	return object.ReadSet{Keys: w.union.Keys, Elements: elements}
+	return object.ReadSet{Keys: w.union.Keys, Elements: append(elements, w.rows...)}
+}
+
+// readRows adds the WatchedRows of a type to what is read of a key. It reports whether that is new.
+func (w *Watch) readRows(key int, t object.Type) bool {
+	run := t.WatchedRows()
+	if run == nil {
+		return false
+	}
+	same := func(e object.ElementRef) bool { return e.Key == key && bytes.Equal(e.Run.From, run.From) }
+	if slices.ContainsFunc(w.rows, same) {
+		return false
+	}
+	w.rows = append(w.rows, object.ElementRef{Key: key, Run: run})
+	return true
 }
 
 // Eval implements Op.
-func (w *Watch) Eval(in *object.Input, v *object.View, _ *object.Mutation) resp.Value {
-	versions := make([]resp.Value, 0, 3*len(w.union.Keys))
+func (w *Watch) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
+	versions := make([]resp.Value, 0, versionInts*len(w.union.Keys))
 	for i := range w.union.Keys {
-		at := v.Keys[i].Version()
-		if w.dated && at.IsZero() {
-			at = absence(in, &v.Keys[i])
+		k := &v.Keys[i]
+		if w.dated && w.readRows(i, k.Type()) {
+			m.ReadMore()
 		}
-		versions = append(versions, resp.Int(int64(at.HLC)), resp.Int(int64(at.Node)), resp.Int(int64(at.Inc)))
+		at, t := w.version(in, k)
+		versions = append(versions, resp.Int(int64(at.HLC)), resp.Int(int64(at.Node)), resp.Int(int64(at.Inc)), resp.Int(int64(t)))
 	}
 	return resp.Array(versions...)
 }
 
+// version returns the Version and the Type of a Watched.
+func (w *Watch) version(in *object.Input, k *object.KeyState) (object.Stamp, object.Type) {
+	if !w.dated {
+		return k.Version(), object.TypeNone
+	}
+	if at := k.WatchedVersion(); !at.IsZero() {
+		return at, k.Type()
+	}
+	if at := k.Version(); !at.IsZero() {
+		return at, object.TypeNone
+	}
+	return absence(in, k), object.TypeNone
+}
+
 // Versions returns what the reply of Eval says, each key once; false when it is no such reply.
 func (w *Watch) Versions(reply resp.Value) ([]Watched, bool) {
-	if reply.Kind != resp.KindArray || len(reply.Elems) != 3*len(w.union.Keys) {
+	if reply.Kind != resp.KindArray || len(reply.Elems) != versionInts*len(w.union.Keys) {
 		return nil, false
 	}
 	watched := make([]Watched, len(w.union.Keys))
 	for i, k := range w.union.Keys {
-		e := reply.Elems[3*i : 3*i+3]
-		watched[i] = Watched{Key: k, Version: object.Stamp{
+		e := reply.Elems[versionInts*i:]
+		watched[i] = Watched{Key: k, Type: object.Type(e[3].Int), Version: object.Stamp{
 			HLC: object.HLC(e[0].Int), Node: object.NodeID(e[1].Int), Inc: object.Incarnation(e[2].Int),
 		}}
 	}
@@ -149,7 +190,7 @@ type watchCheck struct {
 func watchOf(watched []Watched) *watchCheck {
 	w := &watchCheck{watched: watched}
 	for i := range watched {
-		w.union.Add(watched[i].Key)
+		w.readRows(int(w.union.Add(watched[i].Key)), watched[i].Type)
 	}
 	return w
 }

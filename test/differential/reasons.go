@@ -138,9 +138,6 @@ func deliberate() []Reason {
 		{Name: "grown", Text: "a BITFIELD that fails with OVERFLOW FAIL still lengthens the string, and only Rondo's WATCH notices it", Parts: true, Match: func(e Exchange) bool {
 			return e.is("EXEC") && e.Watching && e.Overflowed && e.Redis.isArray() && e.Rondo.Null
 		}},
-		{Name: "added-again", Text: "SADD writes members that are there too, and WATCH notices it", Parts: true, Rare: true, Match: func(e Exchange) bool {
-			return e.is("EXEC") && e.Watching && e.Redis.isArray() && e.Rondo.Null
-		}},
 		{Name: "switch", Text: "HELLO within MULTI: all replies of EXEC are in the new protocol, in Redis those after HELLO", Rare: true, Match: func(e Exchange) bool {
 			return e.Switching && words(anonymous(e.Redis, "mode")) == words(anonymous(e.Rondo, "mode"))
 		}},

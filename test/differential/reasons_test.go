@@ -33,7 +33,6 @@ func TestReasons(t *testing.T) {
 		{RingDefault, "ring-mode", [][]string{{"HELLO", "3"}}},
 		{Ring, "copies", [][]string{{"SET", "a", "1"}, {"WAIT", "0", "0"}}},
 		{Forward, "grown", [][]string{{"WATCH", "a"}, {"BITFIELD", "a", "OVERFLOW", "FAIL", "SET", "u8", "#2", "284"}, {"MULTI"}, {"EXEC"}}},
-		{Forward, "added-again", [][]string{{"SADD", "a", "m"}, {"WATCH", "a"}, {"SADD", "a", "m"}, {"MULTI"}, {"EXEC"}}},
 		{Cluster, "sort-patterns", [][]string{{"SADD", "a", "1"}, {"SORT", "a", "BY", "w*"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"ZRANGE", "a", "0", "-1", "WITHSCORES"}}},
 		{Forward, "minus-zero", [][]string{{"ZADD", "a", "-0", strings.Repeat("n", 65)}, {"BZPOPMIN", "a", "1"}}},

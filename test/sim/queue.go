@@ -88,18 +88,23 @@ func listOf(k *object.KeyState) (tokens []uint64) {
 func (e *evaluation) expectBoard(want *object.Mutation) resp.Value {
 	c, member := &e.cmd, object.Ranked([]byte{e.cmd.field})
 	score, there := e.key.Element(member)
+	skips := there && e.in.SkipsRedundant()
 	switch c.verb {
 	case verbScore:
-		want.SetElement(0, member, object.AppendScore(nil, float64(c.n)))
+		if !skips || object.Score(score) != float64(c.n) {
+			want.SetElement(0, member, object.AppendScore(nil, float64(c.n)))
+		}
 		return oneIf(!there)
 	case verbBoost:
 		sum := float64(c.n)
 		if there {
 			sum += object.Score(score)
 		}
-		if e.in.Alone {
+		switch {
+		case skips && c.n == 0:
+		case e.in.Alone:
 			want.SetElement(0, member, object.AppendScore(nil, sum))
-		} else {
+		default:
 			want.AddToElement(0, member, c.n)
 		}
 		return resp.Double(sum)

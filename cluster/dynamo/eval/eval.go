@@ -113,11 +113,13 @@ func Events(r *request.Call, o *local.Options) (*outbox.Events, error) {
 	return events, cmp.Or(events.Err(), r.Exec.Budget.Err())
 }
 
-// ApplyOptions gives the node's options to the next evaluation of a request.
+// ApplyOptions gives the node's options and the request's level to the next evaluation of the request.
 func ApplyOptions(r *request.Call, o *local.Options) {
 	x := &r.Exec
 	x.In.Frequency, x.In.Secret = o.Frequency, &o.Secret
 	x.In.NoPages = false
+	level := r.WriteLevel
+	x.In.AtQuorum = !level.Sloppy && (level.Level == quorum.Quorum || level.Level == quorum.Linear)
 	x.MayFill, x.In.LastValues = fillAllowed, nil
 	if f := o.Outbox.Filter(); f != nil && f.ValueBytes > 0 {
 		x.In.LastValues = f

@@ -10,6 +10,19 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
+// addMembers is SADD: https://redis.io/commands/sadd. If any member is new, it writes all members, so a late deletion of the key cannot
+// split the command.
+func addMembers(o *namedElements, in *object.Input, k *object.KeyState, m *object.Mutation) resp.Value {
+	isNew := func(e object.ElementRef) bool {
+		_, found := k.Element(e.Sub)
+		return !found
+	}
+	if in.SkipsRedundant() && !slices.ContainsFunc(o.elements, isNew) {
+		return resp.Int(0)
+	}
+	return writeElements(o, in, k, m)
+}
+
 // moveMember: https://redis.io/commands/smove
 type moveMember struct {
 	twoKeys
@@ -31,7 +44,7 @@ func (o *moveMember) Reads() object.ReadSet {
 }
 
 // Eval implements Op. As in Redis the target's type does not matter when there is no source.
-func (o *moveMember) Eval(_ *object.Input, v *object.View, m *object.Mutation) resp.Value {
+func (o *moveMember) Eval(in *object.Input, v *object.View, m *object.Mutation) resp.Value {
 	if !v.Keys[0].Exists() {
 		return resp.Int(0)
 	}
@@ -44,16 +57,19 @@ func (o *moveMember) Eval(_ *object.Input, v *object.View, m *object.Mutation) r
 	if _, found := v.Keys[0].Element(sub); !found {
 		return resp.Int(0)
 	}
-	if !o.same {
-		command.DropOthers(m, 0, &v.Keys[0])
+	if o.same {
+		return resp.Int(1)
+	}
+	command.DropOthers(m, 0, &v.Keys[0])
+	m.DropElement(0, sub)
+	if _, found := v.Keys[1].Element(sub); !found || !in.SkipsRedundant() {
 		command.DropOthers(m, 1, &v.Keys[1])
-		m.DropElement(0, sub)
 		m.SetElement(1, sub, nil)
 	}
 	return resp.Int(1)
 }
 
-// notifyAdded is the notifier of SADD, which also writes members that are there.
+// notifyAdded is the notifier of SADD, which may write members that are there.
 func notifyAdded(o *command.Noting, ts []command.Touch) {
 	if ts[0].Altered {
 		o.Changed("sadd", ts)

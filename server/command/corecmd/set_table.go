@@ -19,7 +19,7 @@ func (setType) Commands(l command.Limits) []command.Command {
 		{Name: "srandmember", Parse: parseRandomMember, Hits: command.HitSeen},
 		{Name: "sscan", Parse: scanning(l, set), Hits: command.HitSeen},
 
-		{Name: "sadd", Parse: naming(set, writeElements), Notify: notifyAdded},
+		{Name: "sadd", Parse: naming(set, addMembers), Notify: notifyAdded},
 		{Name: "srem", Parse: naming(set, removeElements)},
 		{Name: "spop", Parse: parsePop, Notify: notifyRemoval("spop")},
 		{Name: "smove", Parse: parseMoveMember, Notify: notifyMovedMember},

@@ -10,9 +10,8 @@ import (
 	"github.com/rondokv/rondo/server/command"
 )
 
-// addZSet is ZADD and ZINCRBY: https://redis.io/commands/zadd. Like SADD it writes a member that is there too, also with the score that it
-// has: a removal elsewhere that this node has not seen, and that came before, then does not undo what the reply has promised. What NX, XX,
-// GT and LT hold back is not written.
+// addZSet is ZADD and ZINCRBY: https://redis.io/commands/zadd. Like SADD it also writes a member that has its score already, unless the
+// command changes nothing and object.Input.SkipsRedundant allows that. What NX, XX, GT and LT hold back is not written.
 type addZSet struct {
 	namedElements
 	scores  []float64 // of the arguments, in their order
@@ -116,10 +115,12 @@ func (o *addZSet) Eval(in *object.Input, v *object.View, m *object.Mutation) res
 			updated++
 		}
 	}
-	if o.options.increment && done && o.counts(in, latest) {
+	switch {
+	case added+updated == 0 && in.SkipsRedundant():
+	case o.options.increment && done && o.counts(in, latest):
 		command.DropOthers(m, 0, k)
 		m.AddToElement(0, o.elements[0].Sub, int64(o.scores[0]))
-	} else {
+	default:
 		o.write(k, members, m)
 	}
 	switch {
@@ -165,7 +166,7 @@ func (o *addZSet) write(k *object.KeyState, members []memberWrite, m *object.Mut
 	}
 }
 
-// notifyScores is the notifier of ZADD and ZINCRBY, which also write scores that stay the same.
+// notifyScores is the notifier of ZADD and ZINCRBY, which may write scores that stay the same.
 func notifyScores(o *command.Noting, ts []command.Touch) {
 	switch {
 	case !ts[0].Altered:

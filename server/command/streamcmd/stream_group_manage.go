@@ -121,7 +121,9 @@ func parseGroupDestroy(args [][]byte, db uint8) (command.Op, resp.Value) {
 			r.Drop(row.Name)
 		}
 		r.Drop(stream.GroupSub(name))
-		keepStream(r, r.Open()) // after a DEL on the other side of a split, the group may be all that the key has
+		if s := r.Open(); !s.HasWriters() || !r.In.SkipsRedundant() {
+			keepStream(r, s) // after a DEL on the other side of a split, the group may be all that the key has
+		}
 		r.Notify("xgroup-destroy")
 		return resp.Int(1)
 	}).Expect(stream.GroupSub(name)).WithEntries(), resp.Value{}
