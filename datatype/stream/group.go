@@ -152,7 +152,7 @@ type Pending struct {
 	Deliveries int64
 	// Released says that XNACK has taken the entry from its consumer. It then has a turn, no consumer and the time 0.
 	Released bool
-	// Deleted says that a read with CLAIM of release 0.9 or earlier has found that the stream lacks the entry. Its timed row sorts last.
+	// Deleted says that a read with CLAIM has found that the stream lacks the entry. Later reads do not meet its timed row.
 	Deleted bool
 	Turn    Turn
 }
@@ -220,6 +220,11 @@ func (g *Group) TimedOf(sub []byte) Pending {
 	b := sub[g.membersLen():]
 	since := binary.BigEndian.Uint64(b)
 	return Pending{ID: PendingID(sub), Time: int64(max(since, 1) - 1), Released: since == 0, Turn: turnOf(b[8:])}
+}
+
+// Claimable returns the subs of the timed rows, without those of deleted entries.
+func (g *Group) Claimable() object.Span {
+	return object.Span{Lo: g.members(SubTimed, 0), Hi: binary.BigEndian.AppendUint64(g.members(SubTimed, 8), math.MaxUint64)}
 }
 
 // Released returns the subs of the timed rows of the released entries.

@@ -213,8 +213,7 @@ func (s *laterEpoch) showEntries() []string {
 }
 
 // feedClaims changes the entries and the group that claimIdle and release meet. Only those two make entries pending, since Rondo does not
-// know the order of deliveries within one millisecond before a group's first CLAIM. Deletions leave no pending ids, because CLAIM of
-// Redis 8.8 keeps such ids, and Rondo removes them.
+// know the order of deliveries within one millisecond before a group's first CLAIM.
 func (s *laterEpoch) feedClaims() []string {
 	key := s.tag + "6"
 	if s.chance(40) {
@@ -222,10 +221,10 @@ func (s *laterEpoch) feedClaims() []string {
 		return []string{"XADD", key, strconv.FormatUint(s.nowMs, 10), "f", "v"}
 	}
 	if s.chance(8) {
-		return pick(s.generator, [][]string{{"XGROUP", "DESTROY", key, "g"}, {"XGROUP", "SETID", key, "g", s.entryID()}, {"XTRIM", key, "DELREF", "MAXLEN", "4"}})
+		return pick(s.generator, [][]string{{"XGROUP", "DESTROY", key, "g"}, {"XGROUP", "SETID", key, "g", s.entryID()}, {"XTRIM", key, "MAXLEN", "4"}})
 	}
 	return pick(s.generator, [][]string{
-		{"XGROUP", "CREATE", key, "g", "0", "MKSTREAM"}, {"XACK", key, "g", s.entryID()}, {"XDELEX", key, "DELREF", "IDS", "1", s.entryID()},
+		{"XGROUP", "CREATE", key, "g", "0", "MKSTREAM"}, {"XACK", key, "g", s.entryID()}, {"XDEL", key, s.entryID()},
 		{"XGROUP", "DELCONSUMER", key, "g", s.consumer()}, {"XAUTOCLAIM", key, "g", s.consumer(), "1000000", s.entryID(), "COUNT", "2"},
 		{"XCLAIM", key, "g", s.consumer(), s.of("0", "1000000"), s.entryID(), s.entryID(), "TIME", s.of("0", "1000", "2000")},
 		{"XCLAIM", key, "g", s.consumer(), "1000000", s.entryID(), "JUSTID"},
@@ -274,15 +273,6 @@ func laterReasons() []Reason {
 		}},
 		{Name: "delex-type", Text: "DELEX with a condition returns WRONGTYPE for a key of another type, as other string commands do", Match: func(e Exchange) bool {
 			return e.is("DELEX") && strings.HasPrefix(e.Redis.Text, "ERR Key should be of string type") && strings.HasPrefix(e.Rondo.Text, "WRONGTYPE ")
-		}},
-		{Name: "acked-missing", Text: "Redis 8.8 says that a group needs an entry that does not exist", Match: func(e Exchange) bool {
-			missing := "-1"
-			if e.is("XACKDEL") {
-				missing = "1"
-			}
-			return e.is("XDELEX", "XACKDEL") && e.sameKind() && slices.EqualFunc(e.Redis.Elems, e.Rondo.Elems, func(a, b Reply) bool {
-				return a.key() == b.key() || a.Text == "2" && b.Text == missing
-			})
 		}},
 		{Name: "field-clock", Text: "the times of hash fields, a few seconds apart", Match: func(e Exchange) bool {
 			slack := int64(clockSlackMs)

@@ -135,7 +135,7 @@ func newEntryDeleter(r command.KeyRows, policy refPolicy) *entryDeleter {
 	return d
 }
 
-// delete returns the reply for an id. As in Redis, DELREF also applies to an id without an entry.
+// delete returns the reply for an id. As in Redis, the policy also applies to an id without an entry.
 func (d *entryDeleter) delete(id stream.ID) int64 {
 	e, found := entryOf(d.rows, d.stream, id)
 	needed := false
@@ -149,10 +149,10 @@ func (d *entryDeleter) delete(id stream.ID) int64 {
 		needed = needed || pending || g.Last.Before(id) || found && g.Awaits(d.stream, &e)
 	}
 	switch {
-	case !found || d.deleted[id]:
-		return entryMissing
 	case needed:
 		return entryNeeded
+	case !found || d.deleted[id]:
+		return entryMissing
 	}
 	d.stream.Delete(&d.changes, id)
 	d.deleted[id] = true

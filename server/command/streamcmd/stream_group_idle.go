@@ -12,7 +12,7 @@ import (
 // XREADGROUP CLAIM finds the entries that have been idle for longest by the group's timed rows. See docs/design/streams.md#idle-entries.
 
 const (
-	// timedAtOnce is how many pending entries one read checks for a missing timed row, or removes because their entries are deleted.
+	// timedAtOnce is how many pending entries one read checks for a missing timed row, or marks as deleted.
 	timedAtOnce = 1000
 	// firstTimedRows is how many timed rows a read loads at first. Usually no entry is idle, and the first row shows that.
 	firstTimedRows = 4
@@ -67,12 +67,12 @@ type idleRows struct {
 	stale   [][]byte         // subs of timed rows that no pending entry names
 }
 
-// idlest returns up to most pending entries that have been idle for minIdle ms, the idlest first; all for a most of 0. It removes the
-// pending ids of deleted entries that it meets, and stale timed rows.
+// idlest returns up to most pending entries that have been idle for minIdle ms, the idlest first; all for a most of 0. As in Redis, the ids
+// of deleted entries stay pending. It moves their timed rows out of the way, and removes stale timed rows.
 //
 // Each scan begins at the first row. The name of a later row may have this write's stamp, and so differ in the next evaluation.
 func (g *group) idlest(s *stream.Stream, minIdle int64, most int) []stream.Pending {
-	span := g.Members(stream.SubTimed)
+	span := g.Claimable()
 	var found idleRows
 	for batch, done := firstTimedRows, false; !done && !g.Lacking(); batch = min(4*batch, maxBatch) {
 		rows := g.Scan(object.Run{From: span.Lo, To: span.Hi, Most: batch})
@@ -83,34 +83,30 @@ func (g *group) idlest(s *stream.Stream, minIdle int64, most int) []stream.Pendi
 		g.Drop(sub)
 	}
 	for _, p := range found.deleted {
-		g.dropPending(p)
+		p.Deleted = true
+		g.putPending(p)
 	}
 	return found.idle
 }
 
 // sift sorts timed rows by their pending entries. done says that no further row is needed.
-// As in Redis, deleted entries before the first living entry count even if they are not idle yet.
 func (g *group) sift(s *stream.Stream, rows []command.Element, minIdle int64, most int) (found idleRows, done bool) {
 	for _, row := range rows {
 		timed := g.TimedOf(row.Name)
-		idle := max(g.In.Now()-timed.Time, 0) >= minIdle
-		if !idle && (len(found.idle) > 0 || !s.MayHaveRemoved(timed.ID)) {
+		if max(g.In.Now()-timed.Time, 0) < minIdle {
 			return found, true
 		}
 		p, _ := g.pending(timed.ID)
 		_, exists := entryOf(g.KeyRows, s, timed.ID)
 		switch {
-		case g.Lacking() && !idle: // usually this entry exists, and ends the walk
-			return found, true
 		case g.Lacking(): // the loop goes on, so that one load has the entries of all these rows
 		case !bytes.Equal(g.TimedSub(&p), row.Name):
 			if !g.mayBeEarly(row.Name) {
 				found.stale = append(found.stale, row.Name)
 			}
-		case exists && !idle:
-			return found, true
 		case exists:
 			found.idle = append(found.idle, p)
+		case p.Released: // the count of released entries needs its row
 		case s.MayHaveRemoved(p.ID):
 			found.deleted = append(found.deleted, p)
 		}

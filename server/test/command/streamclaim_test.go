@@ -129,7 +129,7 @@ func TestFirstClaimOfASmallStream(t *testing.T) {
 	})
 }
 
-// The first reads with CLAIM remove the pending ids of trimmed entries, so later reads do not pay for them. A dump does not say how far the trim went.
+// The ids of trimmed entries stay pending, and only the first reads with CLAIM pay for them. A dump does not say how far the trim went.
 func TestClaimBehindTrimmedEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 2200
@@ -152,45 +152,11 @@ func TestClaimBehindTrimmedEntries(t *testing.T) {
 			if want := fmt.Sprint(pending, "-0"); !slices.Equal(ids, []string{want}) || rows >= n/4 {
 				t.Errorf("%s: claimed %v with %d rows read, want %s", key, ids, rows, want)
 			}
-			if left := atAll(c, "XPENDING "+key+" g").Elems[0].Int; left != 1 {
+			if left := atAll(c, "XPENDING "+key+" g").Elems[0].Int; left != pending {
 				t.Errorf("%s: %d of %d ids are pending", key, left, pending)
 			}
 		}
 	})
-}
-
-// CLAIM removes the pending ids of deleted entries, whether they are released or have a consumer. A read of the history keeps them.
-func TestClaimRemovesDeletedEntries(t *testing.T) {
-	for _, nodes := range []int{1, 3} {
-		servertest.RunVirtual(t, fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			c := servertest.NewSettledCluster(t, nodes, nodes).Dial(0)
-			for way, run := range []servertest.Runner{servertest.Plainly, servertest.InMulti, inScript} {
-				c.Pipelined("DEL s; XADD s 1 f v; XADD s 2 f v; XADD s 3 f v; XADD s 4 f v; XGROUP CREATE s g 0; XREADGROUP GROUP g x STREAMS s >")
-				c.Pipelined("XNACK s g FAIL IDS 1 1; XDEL s 1 2 4")
-				for _, step := range []struct {
-					options string
-					pending int64
-				}{{"CLAIM 0 STREAMS s 0", 4}, {"CLAIM 600000 STREAMS s >", 2}, {"CLAIM 0 STREAMS s >", 1}} {
-					run(c, strings.Fields("XREADGROUP GROUP g y "+step.options))
-					if got := c.Do("XPENDING", "s", "g"); got.Elems[0].Int != step.pending {
-						t.Errorf("way %d, %s: want %d pending ids: %s", way, step.options, step.pending, servertest.Show(got))
-					}
-				}
-				c.Want(`[:1 "3-0" "3-0" [["y" "1"]]]`, "XPENDING", "s", "g")
-				c.Want(":1", "XDEL", "s", "3")
-				c.Want("nilarray", strings.Fields("XREADGROUP GROUP g y BLOCK 10 CLAIM 600000 STREAMS s >")...)
-				c.Want("[]", "XPENDING", "s", "g", "-", "+", "9")
-			}
-		})
-	}
-}
-
-// With ACKED, only an entry that exists can be needed by a group.
-func TestAckedDeletionOfAMissingEntry(t *testing.T) {
-	c := servertest.NewServer(t).DialForward()
-	c.Pipelined("XADD s 1 f v; XADD s 2 f v; XGROUP CREATE s g 0; XGROUP CREATE s h 0; XREADGROUP GROUP g x STREAMS s >; XDEL s 1")
-	c.Want("[:-1 :2 :-1]", strings.Fields("XDELEX s ACKED IDS 3 1 2 5")...)
-	c.Want("[:1 :2 :-1]", strings.Fields("XACKDEL s g ACKED IDS 3 1 2 5")...)
 }
 
 // Consumers that claim at the same time share the released entries: none is claimed twice, and none is left.
