@@ -51,12 +51,12 @@ func newEvictionHost(n *Node) *evictionHost {
 
 func (e *evictionHost) IsPrimary(slot object.Slot) bool { return e.view.IsPrimary(slot) }
 
-func (e *evictionHost) Tombstones(slot object.Slot) (tombstones [object.DBCount]object.Stamp) {
+func (e *evictionHost) Tombstones(slot object.Slot) (tombstones object.DBStamps) {
 	p := e.partitions.of(slot)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for db := range tombstones {
-		tombstones[db] = p.tombstoneLocked(uint8(db))
+	for db := range uint8(object.DBCount) {
+		tombstones.Set(db, p.tombstoneLocked(db))
 	}
 	return tombstones
 }

@@ -558,7 +558,7 @@ func (p primaryOfSome) IsPrimary(slot object.Slot) bool { return p.slots[slot] }
 
 func (primaryOfSome) RemoveExpired() int64 { return 0 }
 
-func (primaryOfSome) Tombstones(object.Slot) (none [object.DBCount]object.Stamp) { return none }
+func (primaryOfSome) Tombstones(object.Slot) (none object.DBStamps) { return none }
 
 // A node without a key to evict takes writes while other primaries can evict keys that it stores.
 func TestLimitWhereOthersEvict(t *testing.T) {

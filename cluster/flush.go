@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -12,9 +13,9 @@ import (
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
 	"github.com/rondokv/rondo/cluster/ring"
-	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/cluster/view/ask"
 	"github.com/rondokv/rondo/datatype/object"
+	"github.com/rondokv/rondo/internal/codec"
 )
 
 const (
@@ -33,7 +34,7 @@ const (
 // A standalone node does that in one joint operation, so the flush is atomic. A cluster runs one operation for each partition,
 // at the given level. LINEAR is QUORUM there, since a flush is no transaction. After an error only some partitions are flushed.
 func (n *Node) Flush(db int, level quorum.Choice) error {
-	op := flushOp(inventory.AllDBs &^ n.outbox.FeedDB()) // the feed reports the flush, so it must outlive it
+	op := flushOp(object.FirstDBs(n.UsedDatabases()).Minus(n.outbox.FeedDB())) // the feed reports the flush, so it must outlive it
 	if db >= 0 {
 		op = flushOp(object.DBSetOf(uint8(db)))
 	}
@@ -59,11 +60,18 @@ func (n *Node) Flush(db int, level quorum.Choice) error {
 	return n.flushes.do(level, object.DBSet(op), n.flushPartitions)
 }
 
+// Databases returns how many databases clients can select.
+func (n *Node) Databases() int { return n.databases }
+
+// UsedDatabases returns how many databases a command on all databases covers. That exceeds Databases if the node has keys from a time,
+// a backup or a peer with a higher setting.
+func (n *Node) UsedDatabases() int { return max(n.databases, n.counts.Databases()) }
+
 // flushPartitions runs one round of the flushQueue.
 func (n *Node) flushPartitions(level quorum.Choice, wanted object.DBSet) error {
 	var calls []*Call
 	for i, dbs := range planFlush(n.occupancy.find(), wanted, n.Ring()) {
-		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); op != 0 {
+		if op, slot := flushOp(dbs), n.partitions.firstSlot(i); !dbs.Empty() {
 			calls = append(calls, n.startFlush(op, slot, level, n.Time()+timing.Time(ask.Timeout)))
 		}
 		if len(calls) < flushWindow && i < len(n.partitions)-1 {
@@ -110,7 +118,7 @@ func planFlush(occupied occupancy, dbs object.DBSet, r *ring.Ring) []object.DBSe
 	plan := make([]object.DBSet, len(occupied))
 	reached := make(map[ring.NodeID]bool)
 	for i := range plan {
-		plan[i] = occupied[i] & dbs
+		plan[i] = occupied[i].Intersect(dbs)
 		for _, owner := range r.PreferenceList(ring.Partition(i)) {
 			if !reached[owner] {
 				plan[i], reached[owner] = dbs, true
@@ -147,7 +155,7 @@ func (j *Joint) planFlushLocked() {
 	}
 	j.parts, j.Partitions, j.Keyspace = j.parts[:0], j.Partitions[:0], nil
 	for i, dbs := range planFlush(occupied, j.flush, r) {
-		if p := &n.partitions[i]; dbs != 0 {
+		if p := &n.partitions[i]; !dbs.Empty() {
 			j.parts, j.Partitions, j.Flushes = append(j.parts, p), append(j.Partitions, p.core), append(j.Flushes, dbs)
 		}
 	}
@@ -158,7 +166,7 @@ func (j *Joint) planFlushLocked() {
 func (j *Joint) flushesAllLocked() bool {
 	n := j.node
 	known := n.counts.Complete() && n.counts.Deferred.Rows() == 0 && len(j.parts) == len(n.partitions)
-	for db := range uint8(object.DBCount) {
+	for db := range uint8(n.UsedDatabases()) {
 		if !j.flush.Has(db) && (!known || n.counts.Keys(db) > 0) {
 			return false
 		}
@@ -204,7 +212,7 @@ func (o flushOp) Needs() request.Needs { return request.Needs{Forward: o} }
 
 func (flushOp) Outcome() request.Outcome { return request.Outcome{} }
 
-func (o flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: object.DBSet(o)} }
+func (o flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: new(object.DBSet(o))} }
 
 func (flushOp) Eval(*object.Input, *object.View, *object.Mutation) {}
 
@@ -287,7 +295,7 @@ func (q *flushQueue) join(level quorum.Choice, dbs object.DBSet) (own, previous 
 		q.latest[level] = &flushRound{done: make(chan struct{})}
 	}
 	own = q.latest[level]
-	own.dbs |= dbs
+	own.dbs = own.dbs.Union(dbs)
 	return own, previous
 }
 
@@ -328,7 +336,7 @@ func (f *occupancyFinder) find() occupancy {
 	sum := make(occupancy, len(f.partitions))
 	for range 2 {
 		if !f.pass(r, sum) {
-			return slices.Repeat(occupancy{inventory.AllDBs}, len(sum))
+			return slices.Repeat(occupancy{object.AllDBs()}, len(sum))
 		}
 	}
 	return sum
@@ -341,12 +349,15 @@ func (f *occupancyFinder) pass(r *ring.Ring, sum occupancy) bool {
 	}
 	answers := 0
 	add := func(answer []byte, err error) {
-		if err != nil || len(answer) != 8+2*len(sum) || ring.Epoch(binary.BigEndian.Uint64(answer)) != r.Epoch() {
+		in := codec.NewReader(answer, ask.ErrMalformed)
+		if err != nil || ring.Epoch(in.Uint64()) != r.Epoch() {
 			return
 		}
-		answers++
 		for i := range sum {
-			sum[i] |= object.DBSet(binary.BigEndian.Uint16(answer[8+2*i:]))
+			sum[i] = sum[i].Union(object.DBSetOfWords(in.Uvarint(math.MaxUint64), in.Uvarint(math.MaxUint64)))
+		}
+		if in.End() == nil {
+			answers++
 		}
 	}
 	add(f.answer(0, nil))
@@ -359,7 +370,8 @@ func (f *occupancyFinder) answer(object.NodeID, []byte) ([]byte, error) {
 	r := f.ring()
 	answer := binary.BigEndian.AppendUint64(make([]byte, 0, 8+2*len(f.partitions)), uint64(r.Epoch()))
 	for i := range f.partitions {
-		answer = binary.BigEndian.AppendUint16(answer, uint16(f.occupied(r, &f.partitions[i])))
+		low, high := f.occupied(r, &f.partitions[i]).Words()
+		answer = binary.AppendUvarint(binary.AppendUvarint(answer, low), high)
 	}
 	return answer, nil
 }
@@ -368,7 +380,7 @@ func (f *occupancyFinder) answer(object.NodeID, []byte) ([]byte, error) {
 func (f *occupancyFinder) occupied(r *ring.Ring, p *partition) object.DBSet {
 	idle := p.mu.TryLock()
 	if !idle {
-		return inventory.AllDBs
+		return object.AllDBs()
 	}
 	defer p.mu.Unlock()
 	return f.occupiedLocked(r, p)
@@ -378,13 +390,13 @@ func (f *occupancyFinder) occupied(r *ring.Ring, p *partition) object.DBSet {
 // batch is durable: a crash could undo a deletion.
 func (f *occupancyFinder) occupiedLocked(r *ring.Ring, p *partition) (dbs object.DBSet) {
 	if !p.open.Load() || p.dark || p.inventory.Counting() || p.inventory.Deferred() > 0 || !p.core.AtRest() || p.durable.Load() < p.core.Applied() || r.Moving(ring.Partition(p.number)) != nil {
-		return inventory.AllDBs
+		return object.AllDBs()
 	}
 	slots := r.SlotsPerPartition()
-	for db := range uint8(object.DBCount) {
+	for db := range uint8(f.counts.Databases()) {
 		for i := 0; i < slots && f.counts.Keys(db) != 0 && !dbs.Has(db); i++ {
 			if f.counts.In(object.Slot(p.number*slots+i), db).Keys != 0 {
-				dbs |= object.DBSetOf(db)
+				dbs = dbs.With(db)
 			}
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/rondokv/rondo/cluster/keyspace"
 	"github.com/rondokv/rondo/cluster/quorum"
-	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/cluster/wire"
 	"github.com/rondokv/rondo/datatype/object"
 )
@@ -23,7 +22,7 @@ func flushAll(t *testing.T, n *Node) (tombstones int) {
 		t.Fatal(err)
 	}
 	n.partitions.eachLocked(func(p *partition) {
-		for db := range inventory.AllDBs.All() {
+		for db := range object.FirstDBs(object.DefaultDBs).All() {
 			tombstones += one(!p.tombstoneLocked(db).IsZero())
 		}
 	})
@@ -36,7 +35,7 @@ func testFlushSkipsEmptyPartitions(t *testing.T) {
 	c := newTestCluster(t, 3, 3)
 	c.must(0, "SET k v", quorum.All, "OK")
 	// Background work may keep a few more partitions busy.
-	if got, all := flushAll(t, c.nodes[0]), len(c.nodes[0].partitions)*object.DBCount; got > all/2 {
+	if got, all := flushAll(t, c.nodes[0]), len(c.nodes[0].partitions)*object.DefaultDBs; got > all/2 {
 		t.Errorf("a flush of one key has written %d of %d tombstones", got, all)
 	}
 	c.must(1, "GET k", quorum.All, "")
@@ -57,7 +56,7 @@ func (b *bench) flush(db int) (raised int) {
 
 func (b *bench) tombstones() (all []object.Stamp) {
 	b.node.partitions.eachLocked(func(p *partition) {
-		for db := range inventory.AllDBs.All() {
+		for db := range object.FirstDBs(object.DefaultDBs).All() {
 			all = append(all, p.tombstoneLocked(db))
 		}
 	})
@@ -87,7 +86,7 @@ func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {
 			{[]uint8{0}, 0, 1 + 2},
 			{[]uint8{0, 3}, 3, 1 + 2},
 			{nil, 3, 1},
-			{[]uint8{5}, -1, object.DBCount + 2 + 2},
+			{[]uint8{5}, -1, object.DefaultDBs + 2 + 2},
 		} {
 			for _, db := range step.set {
 				b.set(db, "a", "v", 0)
@@ -100,7 +99,7 @@ func TestStandaloneFlushSkipsEmptyPartitions(t *testing.T) {
 		}
 		b.node.Close()
 		b = start(t, b.store, b.node.Latest())
-		for db := range inventory.AllDBs.All() {
+		for db := range object.FirstDBs(object.DefaultDBs).All() {
 			_, first := b.get(db, "a")
 			if _, second := b.get(db, "ab"); first || second || b.node.counts.Keys(db) != 0 {
 				t.Errorf("database %d has keys after a restart", db)
@@ -216,7 +215,7 @@ func TestFlushWaitsForSlowMember(t *testing.T) {
 		c := newTestCluster(t, 3, 3)
 		c.must(0, "SET k v", quorum.All, "OK")
 		c.slowDown(2, 300*time.Millisecond)
-		if got, all := flushAll(t, c.nodes[0]), len(c.nodes[0].partitions)*object.DBCount; got > all/2 {
+		if got, all := flushAll(t, c.nodes[0]), len(c.nodes[0].partitions)*object.DefaultDBs; got > all/2 {
 			t.Errorf("a flush of one key has written %d of %d tombstones", got, all)
 		}
 	})
@@ -280,14 +279,14 @@ func TestFlushRunsAfterAPanickedFlush(t *testing.T) {
 		var q flushQueue
 		func() {
 			defer func() { _ = recover() }()
-			_ = q.do(quorum.Choice{}, 1, func(quorum.Choice, object.DBSet) error { panic("a fault") })
+			_ = q.do(quorum.Choice{}, object.DBSetOf(0), func(quorum.Choice, object.DBSet) error { panic("a fault") })
 		}()
 		var flushed object.DBSet
-		err := q.do(quorum.Choice{}, 2, func(_ quorum.Choice, dbs object.DBSet) error {
+		err := q.do(quorum.Choice{}, object.DBSetOf(1), func(_ quorum.Choice, dbs object.DBSet) error {
 			flushed = dbs
 			return nil
 		})
-		if err != nil || flushed != 2 {
+		if err != nil || flushed != object.DBSetOf(1) {
 			t.Fatalf("the next flush covered %v, and returned %v", flushed, err)
 		}
 	})

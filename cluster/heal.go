@@ -364,7 +364,7 @@ func (h *healer) distrustLocked(p *partition, space byte) (err error) {
 	switch {
 	case space == object.SpaceExpiry:
 		index := p.inventory.All()
-		index.DBs = 0
+		index.DBs = object.DBSet{}
 		_, err = p.storeLocked(inventory.Change{Recount: index}, true)
 	case space == object.SpaceCounts:
 		p.inventory.Unsave() // the counts in memory are intact

@@ -208,7 +208,7 @@ type journalSizer struct {
 func (j journalSizer) outgrown(ctx context.Context, partition int) bool {
 	first, left := j.partitions.firstSlot(partition), int64(minJournalLimit)
 	for i := range object.Slot(j.partitions.slots()) {
-		for db := range uint8(object.DBCount) {
+		for db := range uint8(j.counts.Databases()) {
 			left += j.counts.In(first+i, db).Bytes
 		}
 	}

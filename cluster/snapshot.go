@@ -49,7 +49,7 @@ func (p *partition) describeLocked() (d snapshot.Partition) {
 		return snapshot.Partition{Unreadable: fmt.Errorf("the partition is closed: %w", p.unreadable)}
 	}
 	for db := range uint8(object.DBCount) {
-		d.Tombstones[db] = p.core.DatabaseTombstone(db)
+		d.Tombstones.Set(db, p.core.DatabaseTombstone(db))
 	}
 	return d
 }

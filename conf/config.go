@@ -128,6 +128,7 @@ type Config struct {
 
 	PartitionSlots int    // slots in a partition, a power of two
 	PlacementPeers int    // limit on the nodes with which a node shares partitions; 0: none
+	Databases      int    // that clients can select
 	OneSlot        string // databases that keep all keys in one slot each; see OneSlotDatabases
 	Durability     Durability
 	ImportMode     ImportMode
@@ -271,6 +272,7 @@ func Default() Config {
 		WriteLevel:              "QUORUM",
 		Weight:                  1,
 		PartitionSlots:          16,
+		Databases:               defaultDatabases,
 		PlacementPeers:          4,
 		Durability:              DurabilityEverySec,
 		ImportMode:              ImportNone,
@@ -344,6 +346,9 @@ func (c Config) Validate() error {
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
+	}
+	if c.FeedDB >= c.Databases {
+		errs = append(errs, &Error{Setting: "feed.db", Value: fmt.Sprint(c.FeedDB), Expected: fmt.Sprintf("less than databases.count, which is %d", c.Databases)})
 	}
 	if c.QueryBufferLimit < c.MaxBulk {
 		errs = append(errs, &Error{

@@ -6,8 +6,11 @@ import (
 	"strings"
 )
 
-// databases is how many there are, 0 included.
-const databases = 16
+const (
+	// defaultDatabases is also the least number of databases. Only these first databases can have one slot.
+	defaultDatabases = 16
+	maxDatabases     = 128
+)
 
 // OneSlotDatabases is databases.one-slot as numbers, ascending.
 func (c Config) OneSlotDatabases() []uint8 {
@@ -42,7 +45,7 @@ func parseDatabases(text string) (dbs []uint8, ok bool) {
 	}
 	for part := range strings.SplitSeq(text, ",") {
 		db, err := strconv.Atoi(strings.TrimSpace(part))
-		if err != nil || db < 1 || db >= databases {
+		if err != nil || db < 1 || db >= defaultDatabases {
 			return nil, false
 		}
 		dbs = append(dbs, uint8(db))

@@ -89,6 +89,9 @@ func (s stray) meant(l *Loaded) string {
 	if name == "USER" && userName.MatchString(s.text) { // the account of an image or an application, and not the list of the setting users
 		return ""
 	}
+	if name == "DATABASE" { // the database that an application selects
+		return ""
+	}
 	if setting, ok := otherName(name); ok {
 		return Setting{Name: setting}.Env()
 	}

@@ -43,7 +43,7 @@ func feedSettings() []Setting {
 		{
 			Name: "feed.db", Group: groupFeed, Runtime: true, Ring: true,
 			Doc:   "Database for the streams of the [change feed](feed.md), which turns the feed on.",
-			codec: withWord(integer(1, databases-1, database), "a database from 1 to 15, or off", "off", 0, database),
+			codec: withWord(integer(1, maxDatabases-1, database), "a database from 1 to 127, or off", "off", 0, database),
 		}, {
 			Name: "feed.prefixes", Group: groupFeed, Runtime: true, Ring: true,
 			Doc:   "Prefixes of the keys that the feed covers. Default: all keys.",

@@ -96,6 +96,8 @@ func TestEverySettingByEveryWay(t *testing.T) {
 			text = "90 99.5"
 		case s.Name == "users":
 			text = "[{name: app, password: secret, level: one}]"
+		case s.Name == "databases.count":
+			text = "64"
 		case s.Name == "databases.one-slot":
 			text = "1,12"
 		case s.Name == "local-settings":
@@ -189,6 +191,7 @@ func TestLoadRefuses(t *testing.T) {
 		{"bad value in a flag", []string{"--timeout=soon"}, nil, "", []string{`--timeout: setting timeout = "soon"`, "whole seconds"}},
 		{"empty variable", nil, []string{"RONDO_LISTEN="}, "", []string{"RONDO_LISTEN", "host:port"}},
 		{"all at once", []string{"--timeout=soon"}, []string{"RONDO_MAXCLIENTS=x"}, "nonsense: 1", []string{"timeout", "RONDO_MAXCLIENTS", "nonsense"}},
+		{"a feed in a database that does not exist", []string{"--feed.db=16"}, nil, "", []string{"feed.db", "databases.count", "16"}},
 		{"values that do not go together", []string{"--client-query-buffer-limit=2mb"}, nil, "", []string{"client-query-buffer-limit", "proto-max-bulk-len", "64mb"}},
 		{"config in the file", nil, nil, "config: other.yaml", []string{`unknown setting "config"`}},
 	} {

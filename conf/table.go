@@ -106,6 +106,10 @@ func dataSettings() []Setting {
 			Doc:   "Slots in a partition, fixed at the first start. Use 4 for 100 nodes or more.",
 			codec: powerOfTwo(1, 1024, func(c *Config) *int { return &c.PartitionSlots }),
 		}, {
+			Name: "databases.count", Group: groupData, Redis: "databases", Alias: true,
+			Doc:   "Number of [databases](limits.md#databases) that clients can select. Give all nodes the same value.",
+			codec: integer(defaultDatabases, maxDatabases, func(c *Config) *int { return &c.Databases }),
+		}, {
 			Name: "databases.one-slot", Group: groupData,
 			Doc:   "Databases that have only [one slot](transactions.md#one-slot-databases) each.",
 			codec: databaseList(func(c *Config) *string { return &c.OneSlot }),

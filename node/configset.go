@@ -164,6 +164,9 @@ func (s *settings) Unset(names []string) error {
 func (s *settings) checkRingValue(row conf.Setting, value string) error {
 	now := s.current()
 	if db, err := strconv.ParseUint(value, 10, 8); row.Name == "feed.db" && err == nil && int(db) != now.FeedDB {
+		if int(db) >= now.Databases {
+			return fmt.Errorf("there is no database %d: choose a lower number, or start all nodes with a higher databases.count", db)
+		}
 		return s.ring.checkFeed(uint8(db))
 	}
 	if row.Name == "backup.continuous" && value == "yes" && !now.BackupContinuous && now.BackupTo == "" {

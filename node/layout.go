@@ -21,7 +21,7 @@ const layoutState = backup.LayoutState
 // keepLayout stores the layout. It refuses to change that of a database in which this node holds keys, which nobody would find any more.
 func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error {
 	was, err := storedLayout(store)
-	now := object.DBSetOf(cfg.OneSlotDatabases()...)
+	now := object.OneSlotDBsOf(cfg.OneSlotDatabases()...)
 	if err != nil || was == now {
 		return err
 	}
@@ -45,13 +45,13 @@ func keepLayout(cfg conf.Config, store *engine.Store, core *cluster.Node) error 
 // sameLayout refuses a restored store whose layout differs from the settings.
 func sameLayout(cfg conf.Config, store *engine.Store) error {
 	was, err := storedLayout(store)
-	if err == nil && was != object.DBSetOf(cfg.OneSlotDatabases()...) {
+	if err == nil && was != object.OneSlotDBsOf(cfg.OneSlotDatabases()...) {
 		return fmt.Errorf("setting databases.one-slot: the backup was made with the value %s. Start the nodes with that value", namesOf(was))
 	}
 	return err
 }
 
-func storedLayout(store *engine.Store) (object.DBSet, error) {
+func storedLayout(store *engine.Store) (object.OneSlotDBs, error) {
 	saved, err := store.LoadState(layoutState)
 	if err != nil {
 		return 0, fmt.Errorf("read where keys lie: %w", err)
@@ -59,11 +59,11 @@ func storedLayout(store *engine.Store) (object.DBSet, error) {
 	if len(saved) != 2 {
 		return 0, nil
 	}
-	return object.DBSet(binary.BigEndian.Uint16(saved)), nil
+	return object.OneSlotDBs(binary.BigEndian.Uint16(saved)), nil
 }
 
 // namesOf writes databases as the setting does.
-func namesOf(dbs object.DBSet) string {
+func namesOf(dbs object.OneSlotDBs) string {
 	var words []string
 	for db := range dbs.All() {
 		words = append(words, strconv.Itoa(int(db)))

@@ -62,7 +62,7 @@ func memberSettings(cfg conf.Config, n *Node) member.Settings {
 	return member.Settings{
 		Replace: cfg.Replace, Served: served != nil,
 		Charter: newCharter(cfg), AnyName: cfg.ClusterName == conf.Default().ClusterName, Joins: cfg.JoinList(), Find: findGossip, Dir: cfg.Dir,
-		Rack: cfg.Rack, DC: cfg.DC, Weight: uint32(cfg.Weight), OneSlot: object.DBSetOf(cfg.OneSlotDatabases()...),
+		Rack: cfg.Rack, DC: cfg.DC, Weight: uint32(cfg.Weight), OneSlot: object.OneSlotDBsOf(cfg.OneSlotDatabases()...),
 		Gossip: cfg.Gossip, Advertise: cfg.PeerAdvertise, Keys: cfg.GossipKeys(), Logger: n.log,
 	}
 }

@@ -359,7 +359,7 @@ func startCluster(cfg conf.Config, n *Node) (*cluster.Node, error) {
 	o := cluster.Options{
 		Store: n.store, Engine: engine.NewAdapter(n.store), Deferrer: engine.Deferrer{Store: n.store},
 		Logger: n.log, Conflicts: n.conflicts, Disks: &n.disks, AcceptDataLoss: cfg.AcceptDataLoss,
-		ID: id, Inc: inc, Secret: secret,
+		ID: id, Inc: inc, Secret: secret, Databases: cfg.Databases,
 		Ceiling: n.store.Ceiling(), RaiseCeiling: n.store.RaiseCeiling,
 		Clock: clock, KeepClock: func(b []byte) error { return n.store.SaveState(clockState, b) },
 		SlotsPerPartition: cfg.PartitionSlots,
@@ -419,6 +419,7 @@ func (n *Node) memberOptions(cfg conf.Config, box *outbox.Outbox, core func() *c
 		},
 		Events:    &n.events,
 		FeedDB:    box.FeedDB,
+		Databases: cfg.Databases,
 		Full:      func() bool { c := core(); return c != nil && c.Evictor().Full() },
 		Encodings: func() command.Encodings { return encodingsOf(n.settings.current()) },
 		IdleTimes: func(key []byte, now object.HLC) (int64, bool) {

@@ -45,12 +45,12 @@ func (s *session) checkRights(e *entry, args [][]byte) resp.Error {
 	if s.tx.open {
 		return ""
 	}
-	return s.login.Rights().In(s.db).CheckPatterns(e.cmd, args)
+	return s.login.Rights().In(s.db, s.srv.node.UsedDatabases()).CheckPatterns(e.cmd, args)
 }
 
 // mayRun reports whether the user may run a command outside of MULTI. It logs nothing.
 func (s *session) mayRun(c *resp.Command, args [][]byte) bool {
-	return s.login.Unrestricted() || s.login.Rights().In(s.db).Check(c, args).Reason == rights.Allowed
+	return s.login.Unrestricted() || s.login.Rights().In(s.db, s.srv.node.UsedDatabases()).Check(c, args).Reason == rights.Allowed
 }
 
 // recheckRights is checkRights for a command that has waited.
@@ -74,7 +74,7 @@ func (s *session) checkQueued(q queued, db uint8) resp.Error {
 	case rights.NoChannel:
 		return resp.RightsChanged("access one of the channels used as arguments")
 	}
-	return s.login.Rights().In(db).CheckPatterns(q.e.cmd, q.args)
+	return s.login.Rights().In(db, s.srv.node.UsedDatabases()).CheckPatterns(q.e.cmd, q.args)
 }
 
 // judgeCommand is judge for a command that the client has sent. A denial is in the action log too.
@@ -88,7 +88,7 @@ func (s *session) judgeCommand(context string, db uint8, c *resp.Command, args [
 
 // judge returns what the user lacks to run a command, and notes a denial.
 func (s *session) judge(context string, db uint8, c *resp.Command, args [][]byte) rights.Reason {
-	v := s.login.Rights().In(db).Check(c, args)
+	v := s.login.Rights().In(db, s.srv.node.UsedDatabases()).Check(c, args)
 	if v.Reason != rights.Allowed {
 		s.lastCmd.Store(c) // for the client's line in the log
 		s.noteDenial(context, command.DenialCount{Reason: v.Reason, Object: v.Object(c, args), Count: 1})
@@ -135,7 +135,7 @@ func (s *Server) endForbidden(name string) {
 	if u == nil {
 		return
 	}
-	broadcast := u.Rights.In(0).Check(resp.Lookup("client|tracking"), argsOf([]string{"client", "tracking", "on", "bcast"}))
+	broadcast := u.Rights.In(0, s.node.UsedDatabases()).Check(resp.Lookup("client|tracking"), argsOf([]string{"client", "tracking", "on", "bcast"}))
 	for _, o := range s.sessions.all() {
 		if o.login.Name() != name {
 			continue
@@ -244,7 +244,7 @@ func aclDryRun(s *session, _ *resp.Command, args [][]byte) resp.Value {
 		case !c.ArityOK(len(args)):
 			return resp.WrongArity(c.Name).Value()
 		}
-		switch v := u.Rights.In(s.db).Check(c, args); {
+		switch v := u.Rights.In(s.db, s.srv.node.UsedDatabases()).Check(c, args); {
 		case v.Reason == rights.NoDatabase:
 			return resp.BulkString("User " + u.Name + " has no permissions to access database " + string(args[v.At]))
 		case v.Reason == rights.NoCommand:

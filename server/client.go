@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/cluster/pubsub"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/quota"
@@ -68,7 +69,7 @@ func clientSetInfo(s *session, _ *resp.Command, args [][]byte) resp.Value {
 
 func clientList(s *session, c *resp.Command, args [][]byte) resp.Value {
 	s.lastCmd.Store(c) // the command shows itself, in EXEC too
-	f, bad := filterParser{known: s.srv.hasUser}.parse(args[2:])
+	f, bad := s.srv.filterParser().parse(args[2:])
 	if bad != "" {
 		return bad.Value()
 	}
@@ -91,7 +92,7 @@ func (s *Server) hasUser(name string) bool { return s.users.Get(name) != nil }
 // clientKill closes connections. In its old form, with an address as the only argument, it may close its own connection, and
 // replies OK or an error. In the newer form it replies with the number of closed connections.
 func clientKill(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	f, bad := filterParser{known: s.srv.hasUser}.parseKill(args)
+	f, bad := s.srv.filterParser().parseKill(args)
 	if bad != "" {
 		return bad.Value()
 	}
@@ -393,8 +394,9 @@ func addressFilter(addr string) clientFilter {
 
 // filterParser reads the filters of one command.
 type filterParser struct {
-	known func(user string) bool
-	kill  bool // the command is CLIENT KILL
+	known     func(user string) bool
+	kill      bool // the command is CLIENT KILL
+	databases int  // how many there are; 0: the default
 }
 
 func (p filterParser) parse(args [][]byte) (clientFilter, resp.Error) {
@@ -515,17 +517,21 @@ func (p filterParser) test(name string, negated bool, arg []byte) (clientTest, r
 	case "capa":
 		return func(c *clientInfo) bool { return value == "" || c.redirects }, letters("r")
 	case "db":
-		return databaseTest(title, arg)
+		return databaseTest(title, arg, max(p.databases, object.DefaultDBs))
 	}
 	return nil, resp.ErrSyntax
 }
 
-func databaseTest(title string, value []byte) (clientTest, resp.Error) {
+func (s *Server) filterParser() filterParser {
+	return filterParser{known: s.hasUser, databases: s.node.Databases()}
+}
+
+func databaseTest(title string, value []byte, databases int) (clientTest, resp.Error) {
 	db, ok := resp.ParseInt(value)
 	switch {
 	case !ok:
 		return nil, resp.OptionNotInteger(title)
-	case db < 0 || db >= databases:
+	case db < 0 || db >= int64(databases):
 		return nil, resp.Error(fmt.Sprintf("ERR %s number should be between 0 and %d", title, databases-1))
 	}
 	return func(c *clientInfo) bool { return int64(c.db) == db }, ""

@@ -77,7 +77,7 @@ func (c Clients) Answer(q ClientQuery) (ClientAnswer, error) {
 	if len(q.Args) < 2 {
 		return ClientAnswer{}, resp.ErrSyntax
 	}
-	parser := filterParser{known: func(string) bool { return true }} // a new user may not have reached this node yet
+	parser := filterParser{known: func(string) bool { return true }, databases: object.DBCount} // a new user may not have reached this node yet
 	var a ClientAnswer
 	var bad resp.Error
 	switch resp.Lower(q.Args[1]) {
@@ -193,7 +193,7 @@ func (c Clients) Limit() int { return c.srv.live.Load().MaxClients }
 
 // List returns the reply to the CLIENT LIST in args, which the client with the id self has sent to a port with these clients.
 func (c Clients) List(args [][]byte, self int64, clients []ForeignClient) resp.Value {
-	f, bad := filterParser{known: c.srv.hasUser}.parse(args[2:])
+	f, bad := c.srv.filterParser().parse(args[2:])
 	if bad != "" {
 		return bad.Value()
 	}
@@ -210,7 +210,7 @@ func (c Clients) List(args [][]byte, self int64, clients []ForeignClient) resp.V
 // Kill is like List, for CLIENT KILL. It does not close the sender's own connection, but reports whether the caller must do so after
 // the reply.
 func (c Clients) Kill(args [][]byte, self int64, clients []ForeignClient) (reply resp.Value, closeSelf bool) {
-	f, bad := filterParser{known: c.srv.hasUser}.parseKill(args)
+	f, bad := c.srv.filterParser().parseKill(args)
 	if bad != "" {
 		return bad.Value(), false
 	}

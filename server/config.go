@@ -188,7 +188,7 @@ func (s *session) facts() []fact {
 		changeable("appendonly", "yes"), // every write is logged before it is answered
 		changeable("bind", host),
 		fixed("cluster-enabled", clusterEnabled),
-		fixed("databases", strconv.Itoa(databases)),
+		fixed("databases", strconv.Itoa(s.srv.node.Databases())),
 		changeable("key-load-delay", "0"), // a start loads no keys
 		changeable("maxmemory", "0"),      // the data is on disk, so memory does not limit it
 		changeable("maxmemory-clients", "0"),

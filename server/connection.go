@@ -2,12 +2,12 @@ package server
 
 import (
 	"bytes"
-	"math"
 	"strconv"
 	"time"
 
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/acl"
+	"github.com/rondokv/rondo/server/command"
 	"github.com/rondokv/rondo/server/consistency"
 	"github.com/rondokv/rondo/server/export"
 )
@@ -33,22 +33,8 @@ func timeCommand(_ *session, _ *resp.Command, _ [][]byte) resp.Value {
 		resp.BulkString(strconv.FormatInt(micros%1e6, 10)))
 }
 
-// parseDB reads a database number.
-func parseDB(arg []byte) (uint8, resp.Error) {
-	n, ok := resp.ParseInt(arg)
-	switch {
-	case !ok:
-		return 0, resp.ErrNotInteger
-	case n < math.MinInt32 || n > math.MaxInt32:
-		return 0, resp.NotInRange(math.MinInt32, math.MaxInt32)
-	case n < 0 || n >= databases:
-		return 0, resp.ErrDBIndex
-	}
-	return uint8(n), ""
-}
-
 func selectCommand(s *session, _ *resp.Command, args [][]byte) resp.Value {
-	db, bad := parseDB(args[1])
+	db, bad := command.ParseDB(args[1], s.srv.node.Databases())
 	if bad != "" {
 		return bad.Value()
 	}

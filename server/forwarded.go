@@ -20,6 +20,8 @@ type ForwardedOptions struct {
 	OnPanic func(cause any, stack []byte)
 	// Layout is that of Options.
 	Layout command.Layout
+	// Databases is that of command.Limits.
+	Databases int
 	// Scripts runs the scripts of other nodes' clients; nil: an engine of its own.
 	Scripts *script.Engine
 	// Events tells what becomes of keys; nil: nothing is told.
@@ -42,6 +44,7 @@ func ForwardedParser(o ForwardedOptions) func(slot object.Slot, body []byte) (re
 	}
 	limits.Events, limits.Full, limits.Layout = o.Events.notifier().Noted, o.Full, o.Layout
 	limits.LiveMaxString, limits.Encodings, limits.IdleTimes, limits.FeedDB = o.LiveMaxString, o.Encodings, o.IdleTimes, o.FeedDB
+	limits.Databases = o.Databases
 	table := corecmd.NewTable(limits)
 	if o.Scripts == nil {
 		o.Scripts = script.NewEngine(script.Options{Layout: o.Layout})

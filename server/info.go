@@ -38,7 +38,8 @@ func (s *Server) infoRequest(args [][]byte, m, port mode) info.Request {
 	return info.Request{
 		Sections: args[1:], ClusterMode: m == clusterMode, TCPPort: tcpPort,
 		MaxClients: settings.MaxClients, Memory: settings.Memory, Levels: s.policy.Load().Defaults,
-		Percentiles: settings.LatencyTracking.shown(),
+		DatabaseCount: s.node.Databases(),
+		Percentiles:   settings.LatencyTracking.shown(),
 	}
 }
 

@@ -17,8 +17,6 @@ import (
 	"github.com/rondokv/rondo/server/routing/oldmap"
 )
 
-const databases = object.DBCount
-
 const (
 	scanDefaultCount = 10
 	// scanMaxCount bounds the keys that one SCAN returns, whatever COUNT asks for.
@@ -168,7 +166,7 @@ func (s *session) flushKeys(db int, args [][]byte) resp.Value {
 
 // noteFlusher gives the continuous backup the user of a flush. db is -1 for all databases.
 func (s *session) noteFlusher(db int, began object.HLC) {
-	dbs := object.DBSet(1<<databases - 1)
+	dbs := object.FirstDBs(s.srv.node.UsedDatabases())
 	if db >= 0 {
 		dbs = object.DBSetOf(uint8(db))
 	}

@@ -105,7 +105,8 @@ func (l *Login) MayIn(db uint8, words ...string) bool {
 	var as acl.Login
 	args := argsOf(words)
 	e := l.srv.table.entryOf(args)
-	return e != nil && l.resume(&as) && !(as.Unconfirmed() && e.touchesData()) && as.Rights().In(db).Check(e.cmd, args).Reason == rights.Allowed
+	return e != nil && l.resume(&as) &&
+		!(as.Unconfirmed() && e.touchesData()) && as.Rights().In(db, l.srv.node.UsedDatabases()).Check(e.cmd, args).Reason == rights.Allowed
 }
 
 // Authorize reports whether the user has the right to a command without keys, named as in an ACL rule: "acl|list". The server need not
@@ -119,13 +120,13 @@ func (l *Login) Authorize(name string) bool {
 // MayReadIn reports whether the user may read a key of a database with some command.
 func (l *Login) MayReadIn(db uint8, key []byte) bool {
 	var as acl.Login
-	return l.resume(&as) && !as.Unconfirmed() && as.Rights().In(db).MayReadKey(key, l.readers())
+	return l.resume(&as) && !as.Unconfirmed() && as.Rights().In(db, l.srv.node.UsedDatabases()).MayReadKey(key, l.readers())
 }
 
 // MayReadAll reports whether the user may read every key of every database with some command.
 func (l *Login) MayReadAll() bool {
 	var as acl.Login
-	return l.resume(&as) && !as.Unconfirmed() && as.Rights().MayReadAnyKey(l.readers())
+	return l.resume(&as) && !as.Unconfirmed() && as.Rights().MayReadAnyKey(l.readers(), l.srv.node.UsedDatabases())
 }
 
 // readers returns the commands that only read keys.
@@ -150,6 +151,9 @@ const (
 	errServerStopped resp.Error = "ERR the node is shutting down"
 )
 
+// Databases returns how many databases the user can name.
+func (l *Login) Databases() int { return l.srv.node.Databases() }
+
 // Do runs a command in a database, as a RESP3 client of the forwarding port would. It refuses scripts, and commands that may write or block.
 // Every failure is an error reply. The end of ctx ends a wait for CLIENT PAUSE.
 func (l *Login) Do(ctx context.Context, db int, words ...string) resp.Value {
@@ -158,7 +162,7 @@ func (l *Login) Do(ctx context.Context, db int, words ...string) resp.Value {
 	switch e := l.srv.table.entryOf(args); {
 	case !l.resume(&s.login):
 		return resp.ErrNoAuth.Value()
-	case db < 0 || db >= databases:
+	case db < 0 || db >= l.srv.node.Databases():
 		return resp.ErrDBIndex.Value()
 	case e == nil || !e.cmd.Is(resp.ReadOnly) || e.cmd.Is(resp.Blocking) || e.script:
 		return errNotReadOnly.Value()

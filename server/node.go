@@ -61,6 +61,9 @@ type Node interface {
 	// TakeSnapshot returns all keys as they are now, for an export.
 	TakeSnapshot(level quorum.Choice) (*snapshot.Reader, error)
 
+	// Databases returns how many databases clients can select. UsedDatabases also covers higher databases that have keys.
+	Databases() int
+	UsedDatabases() int
 	// Flush removes all keys of db, or of all databases if db is -1. It is a write at the given level.
 	Flush(db int, level quorum.Choice) error
 }

@@ -138,7 +138,7 @@ type Options struct {
 const defaultWaitingBytes = 256 << 20
 
 // LayoutOf returns the layout that keeps the keys of some databases in one slot each.
-func LayoutOf(dbs []uint8) command.Layout { return command.Layout(object.DBSetOf(dbs...)) }
+func LayoutOf(dbs []uint8) command.Layout { return command.Layout(object.OneSlotDBsOf(dbs...)) }
 
 // ReportedVersion returns the version of Redis in INFO and HELLO. Libraries choose their commands by it.
 func ReportedVersion() string { return script.ReportedVersion() }

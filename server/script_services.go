@@ -31,6 +31,7 @@ func (s *Server) scriptServices() command.Services {
 	}
 	return command.Services{
 		Busy:       s.node.MarkBusy,
+		Databases:  s.node.Databases(),
 		Tiered:     s.tiered,
 		Pool:       new(sync.Pool),
 		SkipClock:  s.node.SkipClock,
@@ -241,7 +242,7 @@ func (c scriptCall) keysInSlot() resp.Value {
 func (c scriptCall) flush(all *command.Keyspace) (resp.Value, error) {
 	dbs := object.DBSetOf(c.caller.DB())
 	if c.cmd.Name == "flushall" {
-		dbs = (1<<object.DBCount - 1) &^ c.srv.node.Outbox().FeedDB()
+		dbs = object.FirstDBs(c.srv.node.UsedDatabases()).Minus(c.srv.node.Outbox().FeedDB())
 	}
 	return resp.OK(), all.Flush(dbs)
 }

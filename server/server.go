@@ -102,6 +102,7 @@ func New(o Options) (*Server, error) {
 		o.Events = new(KeyEvents)
 	}
 	limits := command.Limits{Layout: o.Layout, Events: o.Events.notifier().Noted, Full: o.Node.Evictor().Full, FeedDB: o.Node.Outbox().FeedDB}
+	limits.Databases = o.Node.Databases()
 	var s *Server
 	limits.LiveMaxString = func() int64 { return s.live.Load().MaxBulk }
 	limits.IdleTimes, limits.Encodings = o.Node.Evictor().IdleTime, func() command.Encodings { return s.live.Load().Encodings }

@@ -40,7 +40,7 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	switch bad := s.sync.Check(); {
 	case bad != "":
 		return s.refuseExport(actionlog.Failed, bad)
-	case !s.login.Rights().ReadsAllKeys(c, args):
+	case !s.login.Rights().ReadsAllKeys(c, args, s.srv.node.UsedDatabases()):
 		return s.refuseExport(actionlog.Denied, errExportKeys)
 	case s.out.box.IsOpen() || s.feed != nil: // their messages would end up in the file
 		return s.refuseExport(actionlog.Failed, errExportPushes)
@@ -55,6 +55,7 @@ func syncCommand(s *session, c *resp.Command, args [][]byte) resp.Value {
 	defer s.conn.Hurry()()
 	source := &exportSource{s: s}
 	o := export.Options{Source: source, Client: s.conn, SpoolDir: s.srv.opt.SpoolDir, Version: s.srv.opt.Version}
+	o.Databases = s.srv.node.UsedDatabases()
 	if s.exportsSnapshot() {
 		o.Snapshots = source
 	}

@@ -48,9 +48,9 @@ type queued struct {
 }
 
 // dbAfter returns the selected database after the command has run in db.
-func (q queued) dbAfter(db uint8) uint8 {
+func (q queued) dbAfter(db uint8, databases int) uint8 {
 	if q.e.cmd.Name == "select" {
-		if to, bad := parseDB(q.args[1]); bad == "" {
+		if to, bad := command.ParseDB(q.args[1], databases); bad == "" {
 			return to
 		}
 	}
@@ -111,7 +111,7 @@ func (s *session) enqueue(e *entry, args [][]byte) {
 		return
 	}
 	q := queued{e, args}
-	if db := q.dbAfter(s.tx.db); db != s.tx.db {
+	if db := q.dbAfter(s.tx.db, s.srv.node.Databases()); db != s.tx.db {
 		s.tx.db = db
 		s.selected(db)
 	}
@@ -300,7 +300,7 @@ func (x *execution) prepare(watched []command.Watched, maySplit bool) resp.Error
 				return bad
 			}
 		}
-		db = q.dbAfter(db)
+		db = q.dbAfter(db, x.s.srv.node.Databases())
 	}
 	x.tx.Route(maySplit && x.lastCall == 0) // such a call may get other code, and the parts could not be joined again
 	return ""
@@ -374,7 +374,7 @@ func (x *execution) followRights(from int) {
 		if p.Refused || x.denies(i, db) {
 			continue
 		}
-		selected = q.dbAfter(selected)
+		selected = q.dbAfter(selected, x.s.srv.node.Databases())
 		if p.Keyless == nil {
 			continue
 		}

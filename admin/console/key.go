@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/admin/adminapi"
-	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -55,8 +54,8 @@ func (c *Console) key(r *http.Request) (any, *refusal) {
 	}
 	key := string(asked.Key)
 	switch {
-	case asked.DB >= object.DBCount:
-		return keyReply{Refusal: fmt.Sprintf("There is no database %d. The databases are 0 to %d.", asked.DB, object.DBCount-1)}, nil
+	case int(asked.DB) >= v.login.Databases():
+		return keyReply{Refusal: fmt.Sprintf("There is no database %d. The databases are 0 to %d.", asked.DB, v.login.Databases()-1)}, nil
 	case !v.login.MayReadIn(asked.DB, asked.Key):
 		return keyReply{Refusal: "Your user may not read this key."}, nil
 	case !v.login.MayIn(asked.DB, "KEYINFO", key):

@@ -15,7 +15,7 @@ func (r *Report) NoteFlusher(f Flusher) {
 	if n := len(r.Flushers); n > 0 && r.Flushers[n-1].User == f.User && r.Flushers[n-1].isNear(f.Flush) {
 		last := &r.Flushers[n-1]
 		last.Period = Period{min(last.From, f.From), max(last.To, f.To)}
-		last.Databases |= f.Databases
+		last.Databases = last.Databases.Union(f.Databases)
 		return
 	}
 	r.Flushers = append(r.Flushers[max(len(r.Flushers)+1-maxFlushes, 0):], f)
@@ -31,7 +31,7 @@ func (f Flush) isNear(other Flush) bool {
 func (t *Timeline) UsersOf(f Flush) (users []string) {
 	for _, node := range sortedKeys(t.reports) {
 		for _, by := range t.reports[node].Flushers {
-			if by.isNear(f) && by.Databases&f.Databases != 0 {
+			if by.isNear(f) && !by.Databases.Intersect(f.Databases).Empty() {
 				users = append(users, by.User)
 			}
 		}

@@ -81,7 +81,7 @@ func Encode(records []outbox.Record) (content []byte, s Summary, _ error) {
 		if err != nil {
 			return nil, s, err
 		}
-		if dbs := rows.Flushed(); dbs != 0 {
+		if dbs := rows.Flushed(); !dbs.Empty() {
 			s.Flushes = append(s.Flushes, Flush{Period{rows.Cut, rows.Cut}, dbs})
 		}
 		s.Latest = max(s.Latest, rows.Cut)

@@ -291,7 +291,7 @@ func joinFlushes(all []Flush) (joined []Flush) {
 	slices.SortFunc(all, func(a, b Flush) int { return cmp.Compare(a.From, b.From) })
 	for _, f := range all {
 		if n := len(joined); n > 0 && f.From.Sub(joined[n-1].To) <= flushMillis {
-			joined[n-1].To, joined[n-1].Databases = max(joined[n-1].To, f.To), joined[n-1].Databases|f.Databases
+			joined[n-1].To, joined[n-1].Databases = max(joined[n-1].To, f.To), joined[n-1].Databases.Union(f.Databases)
 		} else {
 			joined = append(joined, f)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/rondokv/rondo/backup/archive"
+	"github.com/rondokv/rondo/datatype/object"
 )
 
 // Times are milliseconds after midnight, at which the backup is made. The range ends after a minute.
@@ -29,7 +30,7 @@ func TestRestoreAvoidsPartialFlush(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			a, midnight := newArchiver(t, inMemory(), "a"), time.Now()
 			a.backUp("monday")
-			a.report.Flushes = []archive.Flush{{Period: archive.Period{From: a.now().Add(c.from), To: a.now().Add(c.to)}, Databases: 1}}
+			a.report.Flushes = []archive.Flush{{Period: archive.Period{From: a.now().Add(c.from), To: a.now().Add(c.to)}, Databases: object.DBSetOf(0)}}
 			time.Sleep(time.Minute)
 			a.vouch()
 			if name != "standalone" {
@@ -52,7 +53,7 @@ func TestLatestNamesRecentFlush(t *testing.T) {
 		a := newArchiver(t, inMemory(), "a")
 		a.backUp("monday")
 		for _, ms := range []int64{5000, 9000} {
-			a.report.Flushes = append(a.report.Flushes, archive.Flush{Period: archive.Period{From: a.now().Add(ms), To: a.now().Add(ms + 50)}, Databases: 1})
+			a.report.Flushes = append(a.report.Flushes, archive.Flush{Period: archive.Period{From: a.now().Add(ms), To: a.now().Add(ms + 50)}, Databases: object.DBSetOf(0)})
 		}
 		for _, want := range []string{"To undo that flush, give --at 2000-01-01T00:00:09.000Z]", "[]"} {
 			time.Sleep(13 * time.Hour)

@@ -222,7 +222,7 @@ func TestMissedPops(t *testing.T) {
 
 // TestSyncAfterAMissedClear: no element travels that a clear covers.
 func TestSyncAfterAMissedClear(t *testing.T) {
-	flush := &trialOp{read: object.ReadSet{Flush: object.DBSetOf(0)}, eval: func(*object.Input, *object.View, *object.Mutation) string { return "" }}
+	flush := &trialOp{read: object.ReadSet{Flush: new(object.DBSetOf(0))}, eval: func(*object.Input, *object.View, *object.Mutation) string { return "" }}
 	del := &trialOp{read: object.ReadSet{Keys: keysOf("k")}, eval: func(_ *object.Input, _ *object.View, m *object.Mutation) string {
 		m.Delete(0)
 		return ""

@@ -74,7 +74,8 @@ func (dp *dispatcher) begin(now timing.Time, r *request.Call) {
 		dp.forwarder.forward(now, r, dp.Place.IDs[first])
 	case r.From.Node != 0 && dp.Place.Excludes(dp.Opts.ID):
 		dp.ops.Refuse(r, request.ErrMoved) // the ring has changed since it was forwarded
-	case first >= 0 && r.Write && dp.Place.Self < 0 && reads.Blind && request.TakesFallbacks(r) && reads.Flush == 0:
+	case first >= 0 && r.Write && dp.Place.Self < 0 &&
+		reads.Blind && request.TakesFallbacks(r) && reads.Flush == nil:
 		// The node that forwarded it reaches no replica, and takes this one for the first fallback.
 		plain{dp}.write(now, r, &reads, local.FromHints)
 	case first >= 0:
@@ -150,11 +151,11 @@ func (dp *dispatcher) runPrimary(now timing.Time, r *request.Call, reads *object
 
 // runFenced starts a write that does not wait for a missing permission. A flush cannot be a transaction, so it only waits for the fence.
 func (dp *dispatcher) runFenced(now timing.Time, r *request.Call, reads *object.ReadSet) {
-	if reads.Flush != 0 && dp.txns.FenceStands() {
+	if reads.Flush != nil && dp.txns.FenceStands() {
 		plain{dp}.write(now, r, reads, local.FromData)
 		return
 	}
-	if reads.Flush == 0 {
+	if reads.Flush == nil {
 		r.Reroute(route.Locked)
 	}
 	relayed := dp.forwarder.relays(now, r, dp.Place.Self)
@@ -190,7 +191,7 @@ func (dp *dispatcher) runAsOwner(now timing.Time, r *request.Call) {
 func (dp *dispatcher) beginWithoutReplicas(now timing.Time, r *request.Call, reads *object.ReadSet) {
 	allowed := r.ReadLevel.Sloppy && !r.InRegister()
 	if r.Write {
-		allowed = reads.Blind && reads.Flush == 0 && request.TakesFallbacks(r)
+		allowed = reads.Blind && reads.Flush == nil && request.TakesFallbacks(r)
 	}
 	if !allowed || dp.Place.Self >= 0 && r.From.Node != 0 {
 		dp.unavailable(r)

@@ -81,7 +81,8 @@ func (f *FastPath) Begin(p *Partition, now timing.Time, req *request.Request) bo
 func fastLevel() quorum.Choice { return quorum.Choice{Level: quorum.Quorum} }
 
 func ofOneKey(reads *object.ReadSet) bool {
-	return len(reads.Keys) == 1 && len(reads.Elements) < timing.LargeRows-1 && reads.Flush == 0 && !reads.Open && !reads.Frequency
+	return len(reads.Keys) == 1 && len(reads.Elements) < timing.LargeRows-1 && reads.Flush == nil &&
+		!reads.Open && !reads.Frequency
 }
 
 // Receive offers a peer's message.

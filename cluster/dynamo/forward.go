@@ -28,7 +28,7 @@ func (fw *forwarder) forward(now timing.Time, r *request.Call, to object.NodeID)
 	op.Phase, op.Self = inflight.Forwarding, -1
 	if r.From.Node == 0 {
 		reads := r.Op.Reads()
-		op.Flush = reads.Flush != 0
+		op.Flush = reads.Flush != nil
 		fw.ops.Extend(op, timing.Work{Rows: len(reads.Keys) + len(reads.Elements)}.Time())
 	}
 	fw.ops.List(op)

@@ -105,7 +105,7 @@ func (p *Partition) DatabaseTombstone(db uint8) object.Stamp { return p.en.Tombs
 
 // DatabaseRow returns the row of a database, as stored; zero for none.
 func (p *Partition) DatabaseRow(db uint8) object.DatabaseRow {
-	return object.DatabaseRow{Tombstone: p.en.Tombstones.Of(db), Leftover: p.en.Leftover.Has(db)}
+	return object.DatabaseRow{Tombstone: p.en.Tombstones.Of(db), Leftover: p.en.Tombstones.Leftover().Has(db)}
 }
 
 // Batch returns the next batch's number, for one that the driver has stored itself: all batches of a partition are counted

@@ -29,7 +29,7 @@ func (pl plain) read(now timing.Time, r *request.Call, reads *object.ReadSet, fr
 // write runs an operation that may write, at the primary or at a fallback.
 func (pl plain) write(now timing.Time, r *request.Call, reads *object.ReadSet, from local.Source) {
 	op := pl.create(r, reads, from)
-	op.Blind, op.Flush = reads.Blind, reads.Flush != 0
+	op.Blind, op.Flush = reads.Blind, reads.Flush != nil
 	op.Gather.Stalls = pl.permission.Stalls()
 	if err := pl.beginWrite(now, op); err != nil {
 		pl.dispatcher.Drop(now, op, err)
@@ -168,7 +168,7 @@ func guardOf(en *local.Env, op *inflight.Op) wire.Guard {
 	switch {
 	case op.Choice.Sloppy || !meetsMajority(op, &en.Place):
 		return wire.GuardNone
-	case op.Reads.Flush != 0: // it shows no rows, and the clocks of a majority put its stamp above all committed entries
+	case op.Reads.Flush != nil: // it shows no rows, and the clocks of a majority put its stamp above all committed entries
 		return wire.GuardNone
 	case op.Req.Aside:
 		return wire.GuardLeases

@@ -112,7 +112,9 @@ func (op *storyOp) add(f []string) error {
 		return fmt.Errorf("cannot run %q", strings.Join(f, " "))
 	}
 	if f[0] == "FLUSH" {
-		op.reads.Flush, op.reads.Blind, op.write = object.DBSetOf(0), false, true
+		op.reads.Flush = new(object.DBSetOf(0))
+		op.reads.Blind = false
+		op.write = true
 		op.verbs, op.keys = append(op.verbs, f), append(op.keys, -1)
 		return nil
 	}

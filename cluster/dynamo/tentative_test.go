@@ -67,7 +67,7 @@ func TestRefusalAfterAFlush(t *testing.T) {
 		t.Fatalf("the schedule does not fit: %q", got)
 	}
 	c.now += 200 * timing.Millisecond
-	flush := &trialOp{name: "flush", read: object.ReadSet{Flush: object.DBSetOf(0)}, eval: func(*object.Input, *object.View, *object.Mutation) string { return "OK" }}
+	flush := &trialOp{name: "flush", read: object.ReadSet{Flush: new(object.DBSetOf(0))}, eval: func(*object.Input, *object.View, *object.Mutation) string { return "OK" }}
 	r := c.write(a, flush)
 	c.deliver(amid(1, 2))
 	c.done(r, "OK")

@@ -384,7 +384,7 @@ func (c *trial) plant(to *party, writer object.NodeID, ahead timing.Time, o *tri
 	for i := range x.View.Keys {
 		m.Rows = local.AppendKeyRows(m.Rows, o.read.Keys[i], &x.View.Keys[i], nil)
 	}
-	for db := range o.read.Flush.All() {
+	for db := range o.read.Flushed().All() {
 		m.Rows = local.AppendDatabaseRow(m.Rows, db, stamp)
 	}
 	to.step(func(p *Partition) { p.Receive(c.now, writer, m) })

@@ -22,6 +22,7 @@ type Counts struct {
 	expires   [object.DBCount]atomic.Int64
 	bytes     [object.DBCount]atomic.Int64
 	tables    [object.DBCount]atomic.Pointer[slotTable] // nil until the database has had a key
+	databases atomic.Int32                              // see Databases
 	uncounted atomic.Bool
 	history   history
 }
@@ -45,10 +46,16 @@ func (c *Counts) table(db uint8) *slotTable {
 	return &noKeys
 }
 
+// Databases returns the number from which on no database has had a key. Loops over the counts end there.
+func (c *Counts) Databases() int { return int(c.databases.Load()) }
+
 // toChange returns the counts of a database for writing.
 func (c *Counts) toChange(db uint8) *slotTable {
 	t := &c.tables[db]
 	if t.Load() == nil {
+		for n := c.databases.Load(); n <= int32(db); n = c.databases.Load() {
+			c.databases.CompareAndSwap(n, int32(db)+1)
+		}
 		t.CompareAndSwap(nil, new(slotTable))
 	}
 	return t.Load()
@@ -169,11 +176,11 @@ func sumOf(slots []slotCounts) (sum state) {
 func (c *Counts) Keys(db uint8) int64 { return c.keys[db].Load() }
 
 // Bytes returns the size of all keys, before compression.
-func (c *Counts) Bytes() int64 { return c.BytesOutside(0) }
+func (c *Counts) Bytes() int64 { return c.BytesOutside(object.DBSet{}) }
 
 // BytesOutside is Bytes without some databases.
 func (c *Counts) BytesOutside(dbs object.DBSet) (sum int64) {
-	for db := range uint8(object.DBCount) {
+	for db := range uint8(c.Databases()) {
 		if !dbs.Has(db) {
 			sum += c.bytes[db].Load()
 		}

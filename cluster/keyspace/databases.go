@@ -34,7 +34,7 @@ func (k *Keyspace) askDatabases(nodes []object.NodeID, take func([object.DBCount
 	k.o.Asks.AskEach(nodes, ask.Databases, nil, databasesWait, func(answer []byte, err error) {
 		var theirs [object.DBCount]Database
 		in := codec.NewReader(answer, ask.ErrMalformed)
-		for db := range theirs {
+		for db := 0; db < len(theirs) && in.Len() > 0; db++ {
 			theirs[db] = Database{Keys: int64(in.Uint64()), Expires: int64(in.Uint64())}
 		}
 		if err == nil && in.Err() == nil {
@@ -84,7 +84,8 @@ func complementOf(r *ring.Ring, self ring.NodeID) *complement {
 
 func (k *Keyspace) answerDatabases(from object.NodeID, h wire.Header, _ []byte) {
 	var answer []byte
-	for _, db := range k.Databases() {
+	all := k.Databases()
+	for _, db := range all[:k.o.Counts.Databases()] {
 		answer = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(answer, uint64(db.Keys)), uint64(db.Expires))
 	}
 	k.o.Asks.Reply(from, h, wire.StatusOK, answer)

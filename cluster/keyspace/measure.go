@@ -68,7 +68,7 @@ func (f *Footprint) add(other *Footprint) {
 		f.offer(key)
 	}
 	f.Read += other.Read
-	f.Sampled |= other.Sampled
+	f.Sampled = f.Sampled.Union(other.Sampled)
 }
 
 // Measurement finds the Footprint of the whole cluster. It reads each partition at one replica, so each key counts once. The replicas keep

@@ -64,8 +64,8 @@ func TestMeasurementCountsEachKeyOnce(t *testing.T) {
 				all.storeWhere("z", 30, true, spread, isReplica)
 				fault(all)
 				m := all[0].measureAll(10_000, "a:", "a:long:", "unused")
-				if got := keysOf(m.Shares[0]); !slices.Equal(got, []int64{700, 3000, 0, 30}) || m.Unread != 0 || m.Sampled != 0 {
-					t.Errorf("keys %v, %d unread partitions, sampled %b", got, m.Unread, m.Sampled)
+				if got := keysOf(m.Shares[0]); !slices.Equal(got, []int64{700, 3000, 0, 30}) || m.Unread != 0 || !m.Sampled.Empty() {
+					t.Errorf("keys %v, %d unread partitions, sampled %v", got, m.Unread, m.Sampled)
 				}
 				if len(m.Largest) != MaxLargest || len(m.Largest[MaxLargest-1].Name) != len("a:long:1000") {
 					t.Errorf("the largest keys have the longest names, but they are %v", m.Largest)
@@ -107,7 +107,7 @@ func TestSampleIsUnbiasedAndSmall(t *testing.T) {
 			}
 		}
 		if len(m.Shares[0]) != 2 || !m.Sampled.Has(0) || all.rowsRead() > sample*12/10 {
-			t.Errorf("%v after %d rows, sampled %b", m.Shares[0], all.rowsRead(), m.Sampled)
+			t.Errorf("%v after %d rows, sampled %v", m.Shares[0], all.rowsRead(), m.Sampled)
 		}
 	})
 }

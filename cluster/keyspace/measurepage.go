@@ -33,9 +33,9 @@ type measureCursor struct {
 	KeyHash uint64 `json:"key_hash"`
 }
 
-// nextDatabase returns the position behind the keys of the cursor's database in its slot.
-func (c measureCursor) nextDatabase() measureCursor {
-	if c.DB+1 == object.DBCount {
+// nextDatabase returns the position behind the keys of the cursor's database in its slot. Only the first databases may have keys.
+func (c measureCursor) nextDatabase(databases int) measureCursor {
+	if int(c.DB)+1 >= databases {
 		return measureCursor{Slot: c.Slot + 1}
 	}
 	return measureCursor{Slot: c.Slot, DB: c.DB + 1}
@@ -88,7 +88,10 @@ func (k *Keyspace) measure(r *measureRequest) (*measurePage, error) {
 		prefixes: object.NewPrefixTable(prefixes, func(p object.PrefixRule[int]) (string, int) { return p.Prefix, p.Value }),
 		page:     measurePage{Next: r.From},
 	}
-	w.emit = w.count
+	w.emit, w.databases = w.count, object.DBCount
+	if k.o.Counts.Complete() && k.o.Counts.Deferred.Rows() == 0 {
+		w.databases = k.o.Counts.Databases()
+	}
 	w.partition = func(slot object.Slot) Partition { return undurablePartition{k.o.Partition(slot)} }
 	end, began := partitionEnd(k.o.Ring(), r.From.Slot), time.Now()
 	for more := true; more; more = w.page.Next.Slot < end && time.Since(began) < measureTime {
@@ -112,9 +115,10 @@ func (undurablePartition) AwaitDurable() error { return nil }
 // pageMeter makes a measurePage.
 type pageMeter struct {
 	*scan
-	prefixes object.PrefixTable[int] // the indexes into Footprint.Shares
-	page     measurePage
-	rowKey   []byte // scratch memory of count
+	prefixes  object.PrefixTable[int] // the indexes into Footprint.Shares
+	page      measurePage
+	databases int    // the higher databases have no keys
+	rowKey    []byte // scratch memory of count
 
 	// Of the read under way:
 	stride  int64
@@ -126,13 +130,13 @@ func (w *pageMeter) readSome(stride int64) error {
 	at := w.page.Next
 	w.db = at.DB
 	if w.nextWithKeys(slotRange{at.Slot, at.Slot + 1}) > at.Slot {
-		w.page.Next = at.nextDatabase()
+		w.page.Next = at.nextDatabase(w.databases)
 		return nil
 	}
 	w.stride = w.strideIn(object.Slot(at.Slot), stride)
 	w.hashEnd = (keyHashMask + 1) / uint64(w.stride)
 	if w.stride > 1 {
-		w.page.Sampled |= 1 << at.DB
+		w.page.Sampled = w.page.Sampled.With(at.DB)
 	}
 	w.left, w.effort = measureKeys, measureKeys*scanEffort
 	next, err := w.read(cursorAt(at.Slot)|at.KeyHash, at.Slot+1)
@@ -141,7 +145,7 @@ func (w *pageMeter) readSome(stride int64) error {
 	}
 	w.page.Next.KeyHash = next & keyHashMask
 	if next == 0 || w.page.Next.KeyHash >= w.hashEnd {
-		w.page.Next = at.nextDatabase()
+		w.page.Next = at.nextDatabase(w.databases)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ type Layout struct {
 	View   *RingView
 	Places []Place // of the document's members, in its order
 	// Disputed are databases whose keys another member that is heard looks for in other slots.
-	Disputed object.DBSet
+	Disputed object.OneSlotDBs
 }
 
 // Place is where clients find a member.

@@ -24,7 +24,7 @@ func TestFilter(t *testing.T) {
 		all.Add(ClassExpired, "expired", object.KeyRef{DB: 1})
 		all.AddExpiredFields(object.KeyRef{Name: []byte("cart")}, false)
 		all.AddExpiredFields(object.KeyRef{Name: []byte("user")}, true)
-		all.AddFlush(object.DBSetOf(2)|object.DBSetOf(9), 256, 511)
+		all.AddFlush(object.DBSetOf(2, 9), 256, 511)
 		events, err := ParseEvents(nil, all.Payload)
 		var got []string
 		for _, e := range events {

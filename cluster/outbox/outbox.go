@@ -79,7 +79,7 @@ func (o *Outbox) FeedDB() object.DBSet {
 	if f := o.Filter(); f != nil {
 		return object.DBSetOf(f.DB)
 	}
-	return 0
+	return object.DBSet{}
 }
 
 // Full reports whether a section has reached the limit.

@@ -43,7 +43,7 @@ func (r Rows) Flushed() (dbs object.DBSet) {
 		if err != nil || !row.Database || d.DecodeRow(row.Bytes) != nil || d.Tombstone.HLC != r.Cut {
 			break
 		}
-		dbs, b = dbs|object.DBSetOf(row.Ref.DB), rest
+		dbs, b = dbs.With(row.Ref.DB), rest
 	}
 	return dbs
 }

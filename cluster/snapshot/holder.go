@@ -68,7 +68,7 @@ type Copy struct {
 // Partition is what a Copy knows of a partition besides its rows.
 type Partition struct {
 	Unreadable error // nil if the partition is open
-	Tombstones [object.DBCount]object.Stamp
+	Tombstones object.DBStamps
 }
 
 // Options are what a Holder needs of its node. Any goroutine may call the functions.

@@ -83,7 +83,7 @@ func (m *merge) mergeKeyRows() error {
 			return err
 		}
 		r.packed = r.row.Packed.AppendElements(nil)
-		s.Database = object.MaxOf(s.Database, c.tombstones[m.ref.DB])
+		s.Database = object.MaxOf(s.Database, c.tombstones.Of(m.ref.DB))
 	}
 	// Only a row's local fields show that an expiry had passed before the time was set back. So the row with the last expiry comes first.
 	s.Row = slices.MaxFunc(m.replicas, func(a, b replica) int { return a.row.Expiry.Stamp.Compare(b.row.Expiry.Stamp) }).row

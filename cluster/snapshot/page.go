@@ -29,7 +29,7 @@ func (c *Copy) appendPage(dst, from []byte, yield func()) ([]byte, error) {
 	if err := c.Partitions[p].Unreadable; err != nil {
 		return nil, err
 	}
-	dst = appendTombstones(dst, &c.Partitions[p].Tombstones)
+	dst = appendTombstones(dst, c.Partitions[p].Tombstones)
 	next, read := spanOf(c.Ring, p).Hi, 0
 	err := c.Rows.Scan(from, next, func(key, row []byte) bool {
 		if read >= pageBytes {
@@ -55,7 +55,7 @@ func appendBytes(dst, b []byte) []byte {
 
 func readBytes(in *codec.Reader) []byte { return in.Take(in.Count(1, math.MaxInt32)) }
 
-func appendTombstones(dst []byte, all *[object.DBCount]object.Stamp) []byte {
+func appendTombstones(dst []byte, all object.DBStamps) []byte {
 	count := len(dst)
 	dst = append(dst, 0)
 	for db, s := range all {
@@ -70,7 +70,7 @@ func appendTombstones(dst []byte, all *[object.DBCount]object.Stamp) []byte {
 
 // page is a decoded answer to stepRead. It points into the answer.
 type page struct {
-	tombstones [object.DBCount]object.Stamp
+	tombstones object.DBStamps
 	rows       []object.Write
 	next       []byte // the engine key behind the page
 }
@@ -79,7 +79,7 @@ func decodePage(answer []byte) (p page, err error) {
 	in := codec.NewReader(answer, ask.ErrMalformed)
 	for range in.Count(1, object.DBCount) {
 		db := in.Uint8() % object.DBCount
-		p.tombstones[db] = object.Stamp{HLC: object.HLC(in.Uint64()), Node: object.NodeID(in.Uint64()), Inc: object.Incarnation(in.Uint64())}
+		p.tombstones.Set(db, object.Stamp{HLC: object.HLC(in.Uint64()), Node: object.NodeID(in.Uint64()), Inc: object.Incarnation(in.Uint64())})
 	}
 	for key := readBytes(&in); len(key) > 0; key = readBytes(&in) {
 		p.rows = append(p.rows, object.Write{Key: key, Row: readBytes(&in)})

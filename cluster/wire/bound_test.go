@@ -79,7 +79,7 @@ func TestUnknownValues(t *testing.T) {
 		{"row shape", frameOf(KindWriteReply, 0, 0, 1, 4, 0, 0, 0), ErrUnknown},
 		{"sloppy bit", frameOf(KindForward, 0, 0, 0, 0, 0, 0, 4), ErrUnknown},
 		{"slot", frameOf(KindRead, 0, 0x40, 0, 0, 0), ErrMalformed},
-		{"database", frameOf(KindRead, 0, 0, 0, 0, 1, 0, 16, 0), ErrMalformed},
+		{"database", frameOf(KindRead, 0, 0, 0, 0, 1, 0, 128, 0), ErrMalformed},
 		{"bytes left over", frameOf(KindWriteReply, 0, 0, 0, 0), ErrMalformed},
 		{"count not in its shortest form", frameOf(KindWriteReply, 0, 0, 0x80, 0), ErrMalformed},
 		{"length not in its shortest form", frameOf(KindReadReply, 0, 0, 0x81, 0, 1, 0), ErrMalformed},

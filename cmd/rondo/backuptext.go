@@ -175,12 +175,12 @@ func archivesText(archives []*repository.Archive) (text string) {
 }
 
 func databasesText(dbs []int) string {
-	switch len(dbs) {
-	case object.DBCount:
+	switch n := len(dbs); {
+	case n >= object.DefaultDBs && dbs[n-1] == n-1: // a backup does not record the setting databases
 		return "all databases"
-	case 0:
+	case n == 0:
 		return "no database"
-	case 1:
+	case n == 1:
 		return fmt.Sprint("database ", dbs[0])
 	}
 	text := fmt.Sprint("databases ", dbs[0])

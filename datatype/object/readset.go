@@ -1,10 +1,5 @@
 package object
 
-import (
-	"iter"
-	"math/bits"
-)
-
 // ReadSet is what an operation needs to see. It is passed by value for every command, so it is small.
 type ReadSet struct {
 	// Keys are all the keys that the operation touches, no two equal, all of one slot. The View holds them in this order.
@@ -30,16 +25,24 @@ type ReadSet struct {
 	// KeepsStrings says that the operation needs no bytes of its strings, but may store their key rows again. It only saves reads: see
 	// NeedsNoStrings.
 	KeepsStrings bool
-	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
-	// the replicas that its read level asks had seen.
-	Flush DBSet
-	// Ticks is how many stamps the operation takes, one after the other; 0 counts as 1.
-	Ticks int
 	// Open says that the operation finds out as it runs what else it has to see: a script. It is given Input.Load where possible, and
 	// its Reads grow by what it loads.
 	Open bool
 	// Confined qualifies Open: the operation finds more elements, but no more keys.
 	Confined bool
+	// Flush are databases that the operation clears, in the partition of its slot. It looks at no keys, but is above whatever
+	// the replicas that its read level asks had seen. It is nil for any other operation.
+	Flush *DBSet
+	// Ticks is how many stamps the operation takes, one after the other; 0 counts as 1.
+	Ticks int
+}
+
+// Flushed returns the databases that the operation clears.
+func (r *ReadSet) Flushed() DBSet {
+	if r.Flush == nil {
+		return DBSet{}
+	}
+	return *r.Flush
 }
 
 // OnlyOverwrites reports whether the key rows of a read set may stay unread.
@@ -65,29 +68,4 @@ type ElementRef struct {
 // Whole reports whether it names all elements.
 func (e *ElementRef) Whole() bool {
 	return len(e.Sub) == 0 && !e.Count && e.Run == nil && e.Sample == nil
-}
-
-// DBSet is a set of databases, a bit each.
-type DBSet uint16
-
-// DBSetOf returns the set of some databases. REQUIRES: each is below DBCount.
-func DBSetOf(dbs ...uint8) (s DBSet) {
-	for _, db := range dbs {
-		s |= 1 << db
-	}
-	return s
-}
-
-// Has reports whether a database is in the set.
-func (s DBSet) Has(db uint8) bool { return s>>db&1 != 0 }
-
-// All yields the databases of the set, ascending.
-func (s DBSet) All() iter.Seq[uint8] {
-	return func(yield func(uint8) bool) {
-		for left := uint16(s); left != 0; left &= left - 1 {
-			if !yield(uint8(bits.TrailingZeros16(left))) {
-				return
-			}
-		}
-	}
 }

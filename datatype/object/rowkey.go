@@ -15,9 +15,6 @@ type Slot uint16
 // SlotCount is how many slots there are.
 const SlotCount = 16384
 
-// DBCount is how many numbered databases a key can be in (SELECT 0..15).
-const DBCount = 16
-
 // KeyRef names one key of one database.
 type KeyRef struct {
 	DB   uint8

@@ -215,10 +215,7 @@ func (l *Loader) notice(key name, text string) {
 }
 
 func (l *Loader) hasDatabase(key name) bool {
-	if key.db >= endpoint.RondoDatabases && l.target.IsRondo() {
-		l.fail(fmt.Errorf("%s: Rondo has only the databases 0 to %d\nrenumber the database with --db",
-			key, endpoint.RondoDatabases-1))
-	} else if err := l.target.CheckTarget(key.db); err != nil {
+	if err := l.target.CheckTarget(key.db); err != nil {
 		l.fail(fmt.Errorf("%s: %w", key, err))
 	}
 	return l.err() == nil

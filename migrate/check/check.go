@@ -75,14 +75,21 @@ func judge(masters []*master) Report {
 
 func (r *Report) judgeDatabases(keys map[int]int64) {
 	var high []string
+	needed := 0
 	for _, db := range slices.Sorted(maps.Keys(keys)) {
-		if db >= endpoint.RondoDatabases {
+		if db >= endpoint.MaxDatabases {
 			high = append(high, fmt.Sprintf("database %d has %s", db, count(max(keys[db], 1), "key")))
+		} else if db >= endpoint.DefaultDatabases {
+			needed = db + 1
 		}
 	}
+	if needed > 0 {
+		add(&r.WillNotWork, Finding{Subject: "Databases", Text: fmt.Sprintf("Rondo has %d databases by default, but database %d has keys. "+
+			"Start all nodes with --databases %d or more.", endpoint.DefaultDatabases, needed-1, needed)})
+	}
 	if len(high) > 0 {
-		add(&r.WillNotWork, Finding{Subject: "Databases", Text: fmt.Sprintf("Rondo has only the databases 0 to %d, but %s. Renumber these databases with rondo import --db.",
-			endpoint.RondoDatabases-1, strings.Join(high, ", "))})
+		add(&r.WillNotWork, Finding{Subject: "Databases", Text: fmt.Sprintf("Rondo has at most the databases 0 to %d, but %s. Renumber these databases with rondo import --db.",
+			endpoint.MaxDatabases-1, strings.Join(high, ", "))})
 	}
 }
 

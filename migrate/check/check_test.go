@@ -51,7 +51,7 @@ func TestWhatWillNotWorkComesInOrder(t *testing.T) {
 	if err := r.Write(&text); err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"TS.*: 2,002 calls (TS.ADD 2,000, TS.GET 2)\n", "BGSAVE: 1,500 calls\n      Rondo refuses", "but database 16 has 2 keys.",
+	for _, part := range []string{"TS.*: 2,002 calls (TS.ADD 2,000, TS.GET 2)\n", "BGSAVE: 1,500 calls\n      Rondo refuses", "but database 16 has keys. Start all nodes with --databases 17",
 		"Replicas and slots: 2 calls (CLUSTER MEET 1, PSYNC 1)", "Large collections", "CONFIG RESETSTAT"} {
 		if !strings.Contains(text.String(), part) {
 			t.Errorf("the report lacks %q:\n%s", part, &text)

@@ -53,7 +53,7 @@ func (m *master) readSample(ctx context.Context, shard endpoint.Shard, size int)
 		total += n
 	}
 	for _, db := range slices.Sorted(maps.Keys(m.keys)) {
-		if size == 0 || db >= endpoint.RondoDatabases { // these are reported whole
+		if size == 0 || db >= endpoint.MaxDatabases { // these are reported whole
 			break
 		}
 		share := max(int(float64(size)*float64(m.keys[db])/float64(max(total, 1))), min(size, 10))

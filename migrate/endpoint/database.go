@@ -75,6 +75,10 @@ func (s Shard) IsFeed(db int) bool { return db != 0 && db == s.feedDB }
 
 // CheckTarget returns an error if an import must not write to a database.
 func (s Shard) CheckTarget(db int) error {
+	if s.Lacks(db) {
+		return fmt.Errorf("the target has no database %d, only the databases 0 to %d: start its nodes with a higher --databases (up to %d), "+
+			"or give the database a lower number with --db", db, s.rondoDatabases()-1, MaxDatabases)
+	}
 	if s.IsFeed(db) {
 		return fmt.Errorf("database %d of the target holds its change feed: renumber the source's database with --db", db)
 	}
@@ -123,7 +127,7 @@ func (s Shard) eachDatabase(ctx context.Context, visit func(db int, conn Conn) e
 	defer conn.Close()
 	for db := range maxProbed {
 		_, err := accepted(visit(db, conn))
-		if err != nil || single || s.rondo && db == RondoDatabases-1 {
+		if err != nil || single || s.Lacks(db+1) {
 			return err
 		}
 		more, err := accepted(conn.Select(ctx, db+1).Err())

@@ -140,7 +140,7 @@ func TestDatabasesAreFoundWithoutCounts(t *testing.T) {
 	s := newShard(e, nil, e.Client)
 	s.rondo = true
 	defer s.Client(0).Close()
-	if found, err := s.Databases(t.Context()); len(found) != RondoDatabases || err != nil {
+	if found, err := s.Databases(t.Context()); len(found) != DefaultDatabases || err != nil {
 		t.Errorf("found %v, error %v", found, err)
 	}
 }

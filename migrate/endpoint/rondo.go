@@ -13,8 +13,11 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// RondoDatabases is how many databases Rondo has.
-const RondoDatabases = 16
+// The default and the greatest value of Rondo's setting databases.
+const (
+	DefaultDatabases = 16
+	MaxDatabases     = 128
+)
 
 // maxSpareNodes limits the other nodes of a Rondo cluster that are kept for when the first one dies.
 const maxSpareNodes = 4
@@ -66,10 +69,16 @@ func prepareRondo(ctx context.Context, conn *redis.Conn, db int) error {
 	return conn.Select(ctx, 0).Err()
 }
 
+// rondoDatabases returns how many databases a Rondo has. Release 0.9 does not report the number.
+func (s Shard) rondoDatabases() int { return max(s.databases, DefaultDatabases) }
+
+// Lacks reports whether the shard is a Rondo without the database.
+func (s Shard) Lacks(db int) bool { return s.rondo && db >= s.rondoDatabases() }
+
 // rondoCounts counts the keys of the whole cluster. INFO would count those of one node.
 func (s Shard) rondoCounts(ctx context.Context) (map[int]keyCount, error) {
 	keys := map[int]keyCount{}
-	for db := range RondoDatabases {
+	for db := range s.rondoDatabases() {
 		count, err := s.Client(db).DBSize(ctx).Result()
 		// A node behind its disk may not know its counts for hours, and SCAN finds the databases too. Rondo 0.9 says TRYAGAIN.
 		if code := Code(err); code == "OVERLOADED" || code == "TRYAGAIN" {

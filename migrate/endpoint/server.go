@@ -51,6 +51,7 @@ func Open(ctx context.Context, e Endpoint) (*Server, error) {
 		self, others := rondoNodes(ctx, e, c, info)
 		s.Identity, s.others, s.shards = identity(e, self, others), others, []Shard{rondoShard(ctx, e, others)}
 		s.shards[0].feedDB, _ = strconv.Atoi(own["feed_db"]) // 0 for off
+		s.shards[0].databases, _ = strconv.Atoi(own["databases"])
 		return s, nil
 	}
 	if cmp.Or(info["redis_mode"], info["server_mode"]) == "sentinel" {
@@ -112,11 +113,12 @@ func (s *Server) Close() {
 type Shard struct{ *shard }
 
 type shard struct {
-	Endpoint Endpoint
-	Slots    SlotRanges // nil: all keys
-	connect  func(db int) *Client
-	rondo    bool
-	feedDB   int // of a Rondo; 0: its change feed is off
+	Endpoint  Endpoint
+	Slots     SlotRanges // nil: all keys
+	connect   func(db int) *Client
+	rondo     bool
+	feedDB    int // of a Rondo; 0: its change feed is off
+	databases int // see rondoDatabases
 
 	mu      sync.Mutex
 	clients map[int]*Client

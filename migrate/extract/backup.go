@@ -55,7 +55,7 @@ type Backup struct {
 func Open(ctx context.Context, o Options) (*Backup, error) {
 	for from, to := range o.Keys.Databases {
 		if max(from, to) >= object.DBCount {
-			return nil, fmt.Errorf("--db: Rondo has only the databases 0 to %d", object.DBCount-1)
+			return nil, fmt.Errorf("--db: Rondo has at most the databases 0 to %d", object.DBCount-1)
 		}
 	}
 	coverage, err := merge.Survey(o.Members)

@@ -68,7 +68,7 @@ func (c *change) classify(s selection.Selection) (err error) {
 		c.kind, c.send = message, c.args
 		return nil
 	case "flushdb", "flushall":
-		if c.name == "flushall" || selected && target < endpoint.RondoDatabases {
+		if c.name == "flushall" || selected && target < endpoint.MaxDatabases {
 			c.kind = flush
 		}
 		return nil
@@ -79,8 +79,8 @@ func (c *change) classify(s selection.Selection) (err error) {
 	if _, at := c.otherDatabase(); !selected && at == 0 {
 		return nil
 	}
-	if target >= endpoint.RondoDatabases {
-		return fmt.Errorf("the source writes to database %d, and Rondo has only the databases 0 to %d", c.db, endpoint.RondoDatabases-1)
+	if target >= endpoint.MaxDatabases {
+		return fmt.Errorf("the source writes to database %d, and Rondo has at most the databases 0 to %d", c.db, endpoint.MaxDatabases-1)
 	}
 	if c.send, c.lost, err = translate.Command(c.args); err == nil && c.send == nil {
 		return nil

@@ -28,6 +28,9 @@ func (f *Follower) replay(ctx context.Context, run []change) error {
 		if first.name == "flushall" {
 			return f.Clear(ctx, AllDatabases)
 		}
+		if f.Target.Lacks(f.targetOf(first.db)) { // so the import has written no key to it
+			return nil
+		}
 		return f.Clear(ctx, f.targetOf(first.db))
 	case function:
 		f.Status.Commands.Add(1)

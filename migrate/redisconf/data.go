@@ -16,11 +16,15 @@ func (t *translator) data() error {
 		t.set(dir, "dir", dataDir(dir.value()))
 		dir.remark(Translated, "Rondo needs a directory of its own. Copy the data with rondo import.")
 	}
-	if e := t.last["databases"]; e != nil {
-		if n, err := strconv.Atoi(e.value()); err == nil && n <= object.DBCount {
-			e.note(NotNeeded, "Rondo always has %d databases.", object.DBCount)
-		} else {
-			e.note(Manual, "Rondo has only the databases 0 to %d. MOVE the keys of higher databases, or give them another cluster.", object.DBCount-1)
+	if e := t.last["databases.count"]; e != nil {
+		switch n, err := strconv.Atoi(e.value()); {
+		case err == nil && n <= object.DefaultDBs:
+			e.note(NotNeeded, "Rondo has at least %d databases.", object.DefaultDBs)
+		case err == nil && n <= object.DBCount:
+			t.set(e, "databases.count", strconv.Itoa(n))
+		default:
+			t.set(e, "databases.count", strconv.Itoa(object.DBCount))
+			e.remark(Manual, "Rondo has at most the databases 0 to %d. MOVE the keys of higher databases, or give them another cluster.", object.DBCount-1)
 		}
 	}
 	if e := t.last["availability-zone"]; e != nil {

@@ -25,8 +25,6 @@ func FlagAdvice(name string) string {
 		return "For a cluster, use --founders or --join, or try rondo dev. To look like a single Redis, use --cluster.commands=false."
 	case "appendonly", "save":
 		return "Remove it: Rondo stores every write on disk, and --durability says when it syncs."
-	case "databases":
-		return "Remove it: the number of databases is fixed."
 	case "user", "aclfile", "rename-command":
 		return "Use the setting users: see docs/security.md#users."
 	case "include":

@@ -91,7 +91,8 @@ func TestDirectives(t *testing.T) {
 		{"slaveof 10.0.0.1 6379\nloadmodule /m.so hunter2\nunixsocketgroup web\ndaemonize no", "", "mmmn", ""},
 		{"unixsocket r.sock\nunixsocketperm 770\ndir /d", "unixsocket=/d/r.sock;unixsocketperm=770", "tt", "while Redis uses this socket"},
 		{"databases 16", "", "n", ""},
-		{"databases 17", "", "m", "0 to 15"},
+		{"databases 17", "databases.count=17", "t", ""},
+		{"databases 1025", "databases.count=128", "m", "0 to 127"},
 
 		{"bind 127.0.0.1 -::1\nport 7000", "listen=127.0.0.1:7000", "tt", "::1"},
 		{"bind 127.0.0.1 -10.0.0.4 10.0.0.5", "listen=10.0.0.5:6379", "m", "127.0.0.1 10.0.0.4"},

@@ -108,8 +108,8 @@ func confirmDatabase(ctx context.Context, target endpoint.Shard, db int) error {
 		return err
 	})
 	if endpoint.Code(err) == "ERR" {
-		return fmt.Errorf("the data uses database %d, which the target does not have: %w. Rondo has the databases 0 to %d. Renumber the database with --db",
-			db, err, endpoint.RondoDatabases-1)
+		return fmt.Errorf("the data uses database %d, which the target does not have: %w. "+
+			"Raise the setting databases, or renumber the database with --db", db, err)
 	}
 	if err != nil {
 		return fmt.Errorf("select database %d of the target: %w", db, err)

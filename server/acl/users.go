@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/rondokv/rondo/cluster/catalog"
+	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 	"github.com/rondokv/rondo/server/rights"
 )
@@ -205,7 +206,7 @@ func (t *Users) unconfirmed(name string) bool {
 func (t *Users) AdminPasswords() (hashes [][]byte, open bool) {
 	setUser := resp.Lookup("acl|setuser")
 	for _, u := range t.All() {
-		if u.Off || u.Rights.In(0).Check(setUser, [][]byte{[]byte("acl"), []byte("setuser")}).Reason != rights.Allowed {
+		if u.Off || u.Rights.In(0, object.DefaultDBs).Check(setUser, [][]byte{[]byte("acl"), []byte("setuser")}).Reason != rights.Allowed {
 			continue
 		}
 		open = open || u.NoPass

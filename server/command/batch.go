@@ -110,7 +110,7 @@ func NewBatch(members []Member, pool Pool, nanos func() int64) *Batch {
 
 // batches reports whether an operation can run in a batch.
 func batches(op Op, reads *object.ReadSet) bool {
-	if reads.Flush != 0 || reads.Frequency || reads.Ticks > maxBatchRows/4 {
+	if reads.Flush != nil || reads.Frequency || reads.Ticks > maxBatchRows/4 {
 		return false
 	}
 	switch inner := Inner(op).(type) {

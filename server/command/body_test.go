@@ -114,7 +114,7 @@ func TestBodyRefused(t *testing.T) {
 	few := command.Invocation{Name: "set", Args: byteArgs([]string{"SET", "{t}k"})}
 	ping := command.Invocation{Name: "ping", Args: byteArgs([]string{"PING"})}
 	wrong := invocation(0, byteArgs([]string{"SET", "{t}k", "v", "XX", "NX"}))
-	far := invocation(16, byteArgs([]string{"GET", "{t}k"}))
+	far := invocation(128, byteArgs([]string{"GET", "{t}k"}))
 	newer := bytes.Clone(good)
 	newer[0]++
 	for name, body := range map[string][]byte{

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"math"
 	"strconv"
 	"strings"
 
@@ -63,6 +62,8 @@ type Services struct {
 	TracksUses func() bool
 	// Tiered says that the node has a storage tier. The clock of a script then stops while it loads rows.
 	Tiered bool
+	// Databases is that of Limits.
+	Databases int
 	// Pool may be nil.
 	Pool Pool
 }
@@ -181,7 +182,15 @@ func (c *Caller) verdict(facts *resp.Command, args [][]byte) rights.Verdict {
 }
 
 // scope returns the rights of the script's user. REQUIRES: the user is restricted.
-func (c *Caller) scope() rights.Scope { return c.p.options.Rights.In(c.db) }
+func (c *Caller) scope() rights.Scope { return c.p.options.Rights.In(c.db, c.databases()) }
+
+// databases returns how many databases the script can select.
+func (c *Caller) databases() int {
+	if c.opt.Services == nil {
+		return object.DefaultDBs
+	}
+	return max(c.opt.Services.Databases, object.DefaultDBs)
+}
 
 // Call checks and runs one command, and returns its reply. It keeps args. REQUIRES: args is not empty.
 func (c *Caller) Call(args [][]byte) resp.Value {
@@ -332,16 +341,11 @@ func (c *Caller) prepare(facts *resp.Command, args [][]byte) {
 }
 
 func (c *Caller) selectDB(arg []byte) resp.Value {
-	n, ok := resp.ParseInt(arg)
-	switch {
-	case !ok:
-		return resp.ErrNotInteger.Value()
-	case n < math.MinInt32 || n > math.MaxInt32:
-		return resp.NotInRange(math.MinInt32, math.MaxInt32).Value()
-	case n < 0 || n >= object.DBCount:
-		return resp.ErrDBIndex.Value()
+	db, bad := ParseDB(arg, c.databases())
+	if bad != "" {
+		return bad.Value()
 	}
-	c.db = uint8(n)
+	c.db = db
 	return resp.OK()
 }
 

@@ -112,7 +112,7 @@ func Joins(op Op) bool {
 		return len(op.Reads().Keys) == 1
 	}
 	r := op.Reads()
-	return len(r.Keys) == 1 && !r.Open && r.Flush == 0 && !slices.ContainsFunc(r.Elements, func(e object.ElementRef) bool {
+	return len(r.Keys) == 1 && !r.Open && r.Flush == nil && !slices.ContainsFunc(r.Elements, func(e object.ElementRef) bool {
 		return e.Whole() || e.Sample != nil || e.Run != nil && !fromListEnd(e.Run)
 	})
 }

@@ -26,8 +26,8 @@ type Program struct {
 	parts   []Op      // of a transaction
 	watched []Watched // of a transaction
 
-	likely   []object.KeyRef // see Likely
-	disputed object.DBSet    // see Span
+	likely   []object.KeyRef   // see Likely
+	disputed object.OneSlotDBs // see Span
 
 	ticks int
 

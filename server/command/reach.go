@@ -109,7 +109,7 @@ func (p *Program) keepSlot(slot object.Slot) {
 
 // Span gives the program ReachRing. The declared keys of its scripts leave the footprint, because a script need not touch them. A command
 // on a key of a disputed database fails.
-func (p *Program) Span(disputed object.DBSet) {
+func (p *Program) Span(disputed object.OneSlotDBs) {
 	known := p.union
 	known.Keys = slices.Clone(known.Keys)
 	for _, k := range p.likely {

@@ -68,12 +68,12 @@ func checkParsedKeys(t *testing.T, c *command.Command, args [][]byte) {
 				e.Apply(append([]byte("~"), pattern...))
 			}
 		}
-		if r := e.Rights(); r.In(0).Check(c.Facts, args).Reason != rights.NoKey {
+		if r := e.Rights(); r.In(0, 16).Check(c.Facts, args).Reason != rights.NoKey {
 			t.Fatalf("%q is allowed without a right to the key %q", args, key.Name)
 		}
 		e = new(rights.All()).Edit(false)
 		e.Apply([]byte([...]string{"db=1,2", "db=0,2", "db=0,1"}[key.DB])) // the arguments name no other databases
-		if r := e.Rights(); r.In(0).Check(c.Facts, args).Reason != rights.NoDatabase {
+		if r := e.Rights(); r.In(0, 16).Check(c.Facts, args).Reason != rights.NoDatabase {
 			t.Fatalf("%q is allowed without a right to database %d", args, key.DB)
 		}
 	}

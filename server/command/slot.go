@@ -60,11 +60,11 @@ func crc16(b []byte) uint16 {
 
 // Layout says in which slot a key lies: in that of its name. Only the databases of the set keep all their keys in one slot each, so that
 // an operation may touch any of them. It is fixed while a database holds keys.
-type Layout object.DBSet
+type Layout object.OneSlotDBs
 
 // Slot returns the slot of a key.
 func (l Layout) Slot(key object.KeyRef) object.Slot {
-	if object.DBSet(l).Has(key.DB) {
+	if object.OneSlotDBs(l).Has(key.DB) {
 		return databaseSlot(key.DB)
 	}
 	return Slot(key.Name)

@@ -77,6 +77,8 @@ type Limits struct {
 	LiveMaxString func() int64
 	// OneDatabase says that clients of the table see a cluster, whose SWAPDB has an error of its own.
 	OneDatabase bool
+	// Databases is how many databases commands can name; 0: object.DefaultDBs.
+	Databases int
 	// Layout says where keys lie.
 	Layout Layout
 	// Encodings returns the present limits; nil: the defaults. Any goroutine may call it.
@@ -96,7 +98,7 @@ type Limits struct {
 // FeedDatabase returns the database of the change feed, or the empty set.
 func (l Limits) FeedDatabase() object.DBSet {
 	if l.FeedDB == nil {
-		return 0
+		return object.DBSet{}
 	}
 	return l.FeedDB()
 }

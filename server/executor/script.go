@@ -90,7 +90,7 @@ func (x *Executor) multiSlot(op command.Op, deferred bool) *cluster.MultiSlot {
 // wideProgram implements cluster.Program.
 type wideProgram struct {
 	*command.Program
-	disputed object.DBSet
+	disputed object.OneSlotDBs
 	multi    cluster.MultiSlot // here to save an allocation
 }
 

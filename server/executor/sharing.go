@@ -36,7 +36,7 @@ const maxSharedBytes = 2 << 20
 func (r *runnable) shareable(x *Executor, reach order.Reach) bool {
 	reads := r.op.Reads()
 	switch p := r.program; {
-	case len(reads.Keys) > maxSharedKeys || reads.Flush != 0 || command.OverLimit(r.op):
+	case len(reads.Keys) > maxSharedKeys || reads.Flush != nil || command.OverLimit(r.op):
 		return false
 	case p != nil:
 		return p.Name() != "" && !p.NeedsAll()

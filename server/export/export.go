@@ -47,6 +47,7 @@ type Options struct {
 	Client    io.Writer
 	SpoolDir  string // for temporary files; empty: that of the system
 	Version   string // of Rondo
+	Databases int    // how many the Source lists; 0: object.DefaultDBs
 }
 
 // Result says how an export has ended.
@@ -95,17 +96,17 @@ func run(r Request, o Options, out *transfer) (Result, error) {
 		err = x.libraries()
 	}
 	if err == nil && !r.noKeys {
-		err = x.allKeys(o.Snapshots)
+		err = x.allKeys(o.Snapshots, max(o.Databases, object.DefaultDBs))
 	}
 	err = x.out.end(err)
 	return Result{Written: x.out.file.Written, Begun: x.out.begun}, err
 }
 
-func (x *export) allKeys(snapshots Snapshots) (err error) {
+func (x *export) allKeys(snapshots Snapshots, databases int) (err error) {
 	if snapshots != nil {
 		return x.snapshot(snapshots)
 	}
-	for db := uint8(0); err == nil && db < object.DBCount; db++ {
+	for db := uint8(0); err == nil && int(db) < databases; db++ {
 		err = x.database(db)
 	}
 	return err

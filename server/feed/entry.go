@@ -38,7 +38,7 @@ func entriesOf(records []outbox.Record, layout command.Layout, streams int) (_ [
 			switch slot := layout.Slot(e.Key); {
 			case !flush:
 				add(slot, key, e.Key.Name)
-			case !object.DBSet(layout).Has(e.Key.DB):
+			case !object.OneSlotDBs(layout).Has(e.Key.DB):
 				for ; first <= last; first = endOfStream(first, streams) {
 					add(first, slots, fmt.Appendf(nil, "%d-%d", first, min(last, endOfStream(first, streams)-1)))
 				}

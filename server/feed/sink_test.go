@@ -112,7 +112,7 @@ func TestFlushIsSplitAmongStreams(t *testing.T) {
 }
 
 func TestOneSlotDatabaseHasOneStreamAndOneFlush(t *testing.T) {
-	layout, records := command.Layout(object.DBSetOf(3)), []outbox.Record{setOf(3, "a", "b")}
+	layout, records := command.Layout(object.OneSlotDBsOf(3)), []outbox.Record{setOf(3, "a", "b")}
 	for first := object.Slot(0); first < object.SlotCount; first += 1024 {
 		records = append(records, flushOf(3, first, first+1023))
 	}

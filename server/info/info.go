@@ -32,10 +32,11 @@ type Request struct {
 	Pending [object.DBCount]command.KeyCounts
 
 	// The server's current settings.
-	MaxClients  int
-	Memory      evict.Limit
-	Levels      consistency.Levels
-	Percentiles []float64 // of the section Latencystats
+	MaxClients    int
+	DatabaseCount int
+	Memory        evict.Limit
+	Levels        consistency.Levels
+	Percentiles   []float64 // of the section Latencystats
 }
 
 // Replication is the role of the client's port. The zero value is a master without replicas.

@@ -16,6 +16,7 @@ func (r *reply) rondo() {
 	_, inc := r.src.Node.Identity()
 	t := r.src.Topology.Topology()
 	r.Text("rondo_version", r.src.Program.Version)
+	r.Int("databases", int64(r.DatabaseCount))
 	r.Text("node_id", t.Self)
 	r.Uint("incarnation", uint64(inc))
 	if n, err := strconv.Atoi(r.src.Config.first("replicas")); err == nil {

@@ -6,7 +6,6 @@ import (
 	"unsafe"
 
 	"github.com/rondokv/rondo/cluster/outbox"
-	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -45,10 +44,11 @@ func (v Verdict) Object(c *resp.Command, args [][]byte) string {
 type Scope struct {
 	rights *Rights
 	db     uint8
+	count  int // of the node's databases
 }
 
-// In returns the rights of a client that has selected a database.
-func (r *Rights) In(db uint8) Scope { return Scope{rights: r, db: db} }
+// In returns the rights of a client that has selected one of count databases.
+func (r *Rights) In(db uint8, count int) Scope { return Scope{rights: r, db: db, count: count} }
 
 // Check decides whether the user may run a command. args begin with its name, and may be too few or too many. It allocates only for
 // a command with many keys.
@@ -71,14 +71,14 @@ func (in Scope) Check(c *resp.Command, args [][]byte) (worst Verdict) {
 }
 
 func (s *selector) check(in Scope, c *resp.Command, args [][]byte, keys []resp.KeyRef) Verdict {
-	if at, ok := s.databases.allow(in.db, c, args); !ok {
+	if at, ok := s.databases.allow(in, c, args); !ok {
 		return Verdict{NoDatabase, at}
 	}
 	if !s.allowsCommand(c, args) {
 		return Verdict{Reason: NoCommand}
 	}
 	for _, k := range keys {
-		if !s.allowsKey(args[k.Pos], needs(k.Flags)) {
+		if !s.allowsKey(args[k.Pos], needs(k.Flags), in.count) {
 			return Verdict{NoKey, k.Pos}
 		}
 	}
@@ -104,8 +104,8 @@ func (s *selector) allowsCommand(c *resp.Command, args [][]byte) bool {
 //
 // The streams of the change feed have names and values of keys from all databases, also after the feed is turned off. A selector that may not
 // read all these keys needs a pattern that spells out the feed's prefix.
-func (s *selector) allowsKey(key []byte, needed access) bool {
-	anyPattern := !outbox.IsStream(key) || s.readsAllKeys() && s.databases.hasAll()
+func (s *selector) allowsKey(key []byte, needed access, databases int) bool {
+	anyPattern := !outbox.IsStream(key) || s.readsAllKeys() && s.databases.hasAll(databases)
 	return s.allKeys && anyPattern || slices.ContainsFunc(s.keys, func(k keyPattern) bool {
 		return k.access&needed == needed && (anyPattern || outbox.IsStream(k.pattern)) && matches(k.pattern, key)
 	})
@@ -170,9 +170,9 @@ func (in Scope) CheckPatterns(c *resp.Command, args [][]byte) resp.Error {
 
 // ReadsAllKeys reports whether each database has a selector that both allows a command and has ~* or %R~*. It is for commands that read
 // keys which they do not name.
-func (r *Rights) ReadsAllKeys(c *resp.Command, args [][]byte) bool {
-	for db := range uint8(object.DBCount) {
-		if !r.In(db).readsAllKeys(c, args) {
+func (r *Rights) ReadsAllKeys(c *resp.Command, args [][]byte, databases int) bool {
+	for db := range uint8(databases) {
+		if !r.In(db, databases).readsAllKeys(c, args) {
 			return false
 		}
 	}
@@ -192,7 +192,7 @@ func (in Scope) readsAllKeys(c *resp.Command, args [][]byte) bool {
 // MayReadKey reports whether one selector allows both reading a key and one of the commands.
 func (in Scope) MayReadKey(key []byte, with []*resp.Command) bool {
 	for s := range in.rights.selectors {
-		if s.databases.has(in.db) && s.allowsKey(key, read) && s.allowsOneOf(with) {
+		if s.databases.has(in.db) && s.allowsKey(key, read, in.count) && s.allowsOneOf(with) {
 			return true
 		}
 	}
@@ -200,9 +200,9 @@ func (in Scope) MayReadKey(key []byte, with []*resp.Command) bool {
 }
 
 // MayReadAnyKey reports whether one selector has all databases, has ~* or %R~*, and allows one of the commands.
-func (r *Rights) MayReadAnyKey(with []*resp.Command) bool {
+func (r *Rights) MayReadAnyKey(with []*resp.Command, databases int) bool {
 	for s := range r.selectors {
-		if s.databases.hasAll() && s.readsAllKeys() && s.allowsOneOf(with) {
+		if s.databases.hasAll(databases) && s.readsAllKeys() && s.allowsOneOf(with) {
 			return true
 		}
 	}

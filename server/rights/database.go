@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rondokv/rondo/datatype/object"
 	"github.com/rondokv/rondo/resp"
 )
 
@@ -63,46 +62,46 @@ func (d *databases) has(db uint8) bool {
 	return listed || !d.limited
 }
 
-func (d *databases) hasAll() bool {
-	const last = object.DBCount - 1
-	return !d.limited || len(d.numbers) > last && d.numbers[last] == last
+func (d *databases) hasAll(count int) bool {
+	last := count - 1
+	return !d.limited || len(d.numbers) > last && int(d.numbers[last]) == last
 }
 
 // allow reports whether a command uses only these databases. If not, at is the value for Verdict.At.
 //
 // Valkey 9.1.0 checks less: not the source of MOVE and COPY, only a DB that is COPY's first option, and not the keys of a slot.
-func (d *databases) allow(selected uint8, c *resp.Command, args [][]byte) (at int, ok bool) {
+func (d *databases) allow(in Scope, c *resp.Command, args [][]byte) (at int, ok bool) {
 	if !d.limited {
 		return 0, true
 	}
 	switch c.Name {
 	case "select", "swapdb":
-		return d.allowNamed(args, 1)
+		return d.allowNamed(args, 1, in.count)
 	case "flushall":
-		return 0, d.hasAll()
+		return 0, d.hasAll(in.count)
 	case "client|tracking": // a broadcast names the changed keys of all databases
-		return 0, d.hasAll() || !slices.ContainsFunc(args, func(arg []byte) bool { return resp.IsKeyword(arg, "bcast") })
+		return 0, d.hasAll(in.count) || !slices.ContainsFunc(args, func(arg []byte) bool { return resp.IsKeyword(arg, "bcast") })
 	case "cluster|countkeysinslot", "cluster|getkeysinslot": // they read database 0, whichever is selected
 		return 0, d.has(0)
 	case "move":
-		if at, ok := d.allowNamed(args, 2); !ok {
+		if at, ok := d.allowNamed(args, 2, in.count); !ok {
 			return at, false
 		}
 	case "copy":
 		for i := 3; i < len(args)-1; i++ {
-			if db, exists := databaseNamed(args[i+1]); exists && resp.IsKeyword(args[i], "db") && !d.has(db) {
+			if db, exists := databaseNamed(args[i+1], in.count); exists && resp.IsKeyword(args[i], "db") && !d.has(db) {
 				return 0, false
 			}
 		}
 	}
 	usesSelected := namesKeys(c) || c.Categories&(resp.CatKeyspace|resp.CatRead|resp.CatWrite) != 0
-	return 0, !usesSelected || d.has(selected)
+	return 0, !usesSelected || d.has(in.db)
 }
 
 // allowNamed checks the databases that the arguments name from an index on. If one does not exist, the command fails with its own error.
-func (d *databases) allowNamed(args [][]byte, from int) (at int, ok bool) {
+func (d *databases) allowNamed(args [][]byte, from, count int) (at int, ok bool) {
 	for i := from; i < len(args); i++ {
-		db, exists := databaseNamed(args[i])
+		db, exists := databaseNamed(args[i], count)
 		if !exists {
 			return 0, true
 		}
@@ -113,7 +112,7 @@ func (d *databases) allowNamed(args [][]byte, from int) (at int, ok bool) {
 	return at, at == 0
 }
 
-func databaseNamed(arg []byte) (db uint8, exists bool) {
+func databaseNamed(arg []byte, count int) (db uint8, exists bool) {
 	n, ok := resp.ParseInt(arg)
-	return uint8(n), ok && n >= 0 && n < object.DBCount
+	return uint8(n), ok && n >= 0 && n < int64(count)
 }

@@ -72,14 +72,14 @@ func TestDecisionsThatRedisLacks(t *testing.T) {
 		{"+@all,~*,db=0", "client|tracking on noloop BCAST", Verdict{Reason: NoDatabase}},
 		{"+@all,~*", "client|tracking on bcast", Verdict{}},
 	} {
-		if got := of(t, c.modifiers).In(0).Check(split(c.command)); got != c.want {
+		if got := of(t, c.modifiers).In(0, 16).Check(split(c.command)); got != c.want {
 			t.Errorf("%s: %q: got %+v, want %+v", c.modifiers, c.command, got, c.want)
 		}
 	}
 }
 
 func TestFeedPrefixIsProtectedWithoutFeed(t *testing.T) {
-	if got := of(t, "+@all,~rondo:*").In(1).Check(split("get rondo:feed:0")); got != (Verdict{NoKey, 1}) {
+	if got := of(t, "+@all,~rondo:*").In(1, 16).Check(split("get rondo:feed:0")); got != (Verdict{NoKey, 1}) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -88,7 +88,7 @@ func TestFeedPrefixIsProtectedWithoutFeed(t *testing.T) {
 func TestTooFewArguments(t *testing.T) {
 	r := of(t, "+@all,db=0")
 	for _, name := range []string{"migrate", "zunionstore", "eval", "bitfield", "publish", "xreadgroup", "georadius", "sort", "select", "move", "copy"} {
-		if got := r.In(0).Check(split(name)); got != (Verdict{}) {
+		if got := r.In(0, 16).Check(split(name)); got != (Verdict{}) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -97,17 +97,18 @@ func TestTooFewArguments(t *testing.T) {
 func TestCheckAllocatesNothing(t *testing.T) {
 	r := of(t, "+@read,-hget,~a*,(+set ~b* db=0)")
 	c, args := split("set b 1")
-	if n := testing.AllocsPerRun(10, func() { r.In(0).Check(c, args) }); n != 0 {
+	if n := testing.AllocsPerRun(10, func() { r.In(0, 16).Check(c, args) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
 
 func TestReadingAllKeysFollowsDatabases(t *testing.T) {
 	r := of(t, "+@all,~*,db=1,(+@all ~list db=2)")
-	if own, other := r.In(1).CheckPatterns(split("sort list get *")), r.In(2).CheckPatterns(split("sort list get *")); own != "" || other == "" {
+	if own, other := r.In(1, 16).CheckPatterns(split("sort list get *")), r.In(2, 16).CheckPatterns(split("sort list get *")); own != "" || other == "" {
 		t.Errorf("SORT with all keys: %q; with one key: %q", own, other)
 	}
-	if r.ReadsAllKeys(split("sync")) || r.MayReadAnyKey([]*resp.Command{resp.Lookup("get")}) {
+	syncCommand, syncArgs := split("sync")
+	if r.ReadsAllKeys(syncCommand, syncArgs, 16) || r.MayReadAnyKey([]*resp.Command{resp.Lookup("get")}, 16) {
 		t.Error("a user of one database may read all keys")
 	}
 }
@@ -169,7 +170,7 @@ func TestUnknownNames(t *testing.T) {
 	}{{"+@all,~*,-lpop", Allowed}, {"~*,+@hash", NoCommand}, {"+@all,~*,-@hash", NoCommand}} {
 		stored := strings.NewReplacer("lpop", "lnew", "@hash", "@next").Replace(string(of(t, c.modifiers).Append(nil)))
 		r, err := decode([]byte(stored))
-		if got := r.In(0).Check(split("get k")).Reason; err != nil || got != c.want || string(r.Append(nil)) != stored {
+		if got := r.In(0, 16).Check(split("get k")).Reason; err != nil || got != c.want || string(r.Append(nil)) != stored {
 			t.Errorf("%s: %v, %v", &r, got, err)
 		}
 	}
@@ -188,7 +189,7 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		r.In(0).Check(split("get k"))
+		r.In(0, 16).Check(split("get k"))
 		if again, err := decode(r.Append(nil)); err != nil || again.String() != r.String() {
 			t.Errorf("%s became %s: %v", &r, &again, err)
 		}
@@ -202,12 +203,26 @@ func TestSentinelRules(t *testing.T) {
 	if got := r.Describe()[0].Commands; got != "-@all "+strings.Replace(rules, " +sentinel|masters", "", 1)+" +sentinel|masters" {
 		t.Errorf("the rules are %s", got)
 	}
-	if r := of(t, "+sentinel|masters,+sentinel"); r.Describe()[0].Commands != "-@all +sentinel" || r.In(0).Check(split("ping")).Reason != NoCommand {
+	if r := of(t, "+sentinel|masters,+sentinel"); r.Describe()[0].Commands != "-@all +sentinel" || r.In(0, 16).Check(split("ping")).Reason != NoCommand {
 		t.Errorf("the rules are %s", r)
 	}
 	for _, rule := range []string{"+sentinel|nosuch", "+sentinel|", "+sentinel|master|x", "+sentinels", "-sentinel", "-sentinel|masters"} {
 		if why := new(Rights).Edit(false).Apply([]byte(rule)); why != resp.ACLUnknown {
 			t.Errorf("%s: got %q", rule, why)
+		}
+	}
+}
+
+func TestAListOfDatabasesDoesNotGrowWithTheSetting(t *testing.T) {
+	e := new(Rights).Edit(false)
+	for _, rule := range []string{"~*", "+@all", "db=0,1,2,3,4,5,6,7,8,9,10,11,12,13,14,15"} {
+		e.Apply([]byte(rule))
+	}
+	r := e.Rights()
+	for _, line := range []string{"flushall", "select 16", "move k 16", "copy k c db 16", "swapdb 0 16"} {
+		few, many := r.In(0, 16).Check(split(line)), r.In(0, 17).Check(split(line))
+		if few.Reason != Allowed || many.Reason != NoDatabase {
+			t.Errorf("%s: %v with 16 databases, %v with 17", line, few, many)
 		}
 	}
 }

@@ -59,7 +59,7 @@ func (t *table) add(c *clientCache, key object.KeyRef) {
 		t.keys[k.name] = k
 		t.names += int64(len(k.name))
 	}
-	k.dbs |= object.DBSetOf(key.DB)
+	k.dbs = k.dbs.With(key.DB)
 	if _, known := c.keys[k]; known {
 		return
 	}

@@ -71,7 +71,7 @@ func testNames(t *testing.T, b browser) {
 	b.see("#found", `There is no key é\t in database 5.`)
 	b.do("scene", "names")
 
-	b.do("fill", "#db", "16")
+	b.do("fill", "#db", "128")
 	b.want("1", "count", "#db:invalid")
 	b.clean()
 }

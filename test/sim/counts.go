@@ -83,7 +83,7 @@ func trusted(s object.Summary, now object.HLC) bool {
 // the sum of these reports. The batch is about to be stored. After one that clears a database the node counts anew.
 func (n *node) checkCounts(r *dynamo.Ready) {
 	writes := r.Writes
-	if r.Clears != 0 {
+	if !r.Clears.Empty() {
 		return
 	}
 	for i, wr := range writes {
@@ -306,7 +306,7 @@ func (s *stock) take(c inventory.Change) []object.Write {
 		s.n.store.ApplyWithNext(settled)
 	}
 	var step inventory.Batch
-	if s.inventory.Scanning() && c.Clears == 0 && !slices.ContainsFunc(c.Writes, removesDatabaseRow) {
+	if s.inventory.Scanning() && c.Clears.Empty() && !slices.ContainsFunc(c.Writes, removesDatabaseRow) {
 		if err := s.inventory.Scan(&step); err != nil {
 			panic(err)
 		}

@@ -55,7 +55,8 @@ func (s *stock) settleBefore(c *inventory.Change) []object.Write {
 		all.Purge = n.Now()
 	}
 	err := inv.SettleWritten(&all, c.Writes)
-	if err == nil && c.Clears == 0 && !slices.ContainsFunc(c.Writes, removesDatabaseRow) && n.w.cold.chance(0.1) {
+	if err == nil && c.Clears.Empty() &&
+		!slices.ContainsFunc(c.Writes, removesDatabaseRow) && n.w.cold.chance(0.1) {
 		err = s.advancePass(&all)
 	}
 	if err != nil {

@@ -117,7 +117,7 @@ type flushOp struct {
 }
 
 // Reads implements product.Op.
-func (flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: object.DBSetOf(0)} }
+func (flushOp) Reads() object.ReadSet { return object.ReadSet{Flush: new(object.DBSetOf(0))} }
 
 // Eval implements product.Op.
 func (f flushOp) Eval(in *object.Input, _ *object.View, _ *object.Mutation) resp.Value {

@@ -282,7 +282,7 @@ func (a *audits) loseRow() {
 	row := object.AppendRowKey(nil, w.secret, k.slot, k.ref(), nil)
 	removal := inventory.Change{
 		Writes:  []object.Write{{Key: row}, {Key: object.AppendStringSub(bytes.Clone(row))}},
-		Recount: inventory.Range{First: k.slot, End: k.slot + 1, DBs: inventory.AllDBs}, // as the check of the counts would
+		Recount: inventory.Range{First: k.slot, End: k.slot + 1, DBs: object.AllDBs()}, // as the check of the counts would
 	}
 	if _, err := n.store.Apply(n.stocks[w.partitionOf(k.slot)].take(removal)); err != nil {
 		panic(err)

@@ -108,7 +108,7 @@ func (co *Coordinator) Evaluated(op *inflight.Op, stamp object.Stamp) (send []bo
 
 // HasRows reports whether an evaluated operation has any row to send.
 func HasRows(op *inflight.Op, send []bool) bool {
-	return slices.Contains(send, true) || op.Reads.Flush != 0
+	return slices.Contains(send, true) || op.Reads.Flush != nil
 }
 
 // Show answers an operation that has changed nothing. It first writes back the rows that too few replicas are known to hold.
@@ -336,7 +336,7 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 		}
 	}
 	m.Rows = make([]wire.Row, 0, n)
-	for db := range op.Reads.Flush.All() {
+	for db := range op.Reads.Flushed().All() {
 		m.Rows = local.AppendDatabaseRow(m.Rows, db, op.Replicate.Stamp)
 	}
 	add := func(i int, stored []byte) {
@@ -353,7 +353,7 @@ func (co *Coordinator) storeView(op *inflight.Op, keys []object.KeyState, send [
 		}
 	}
 	c := local.Change{Slot: op.Slot, Refs: op.Reads.Keys, Write: rows.Write{Scratch: &r.Steps}}
-	c.Flush, c.Stamp = op.Reads.Flush, op.Replicate.Stamp
+	c.Flush, c.Stamp = op.Reads.Flushed(), op.Replicate.Stamp
 	if op.From == local.FromHints {
 		for i := range keys {
 			add(i, nil)

@@ -63,14 +63,15 @@ func Run(r *request.Call, en *local.Env, reads *object.ReadSet) (object.Stamp, e
 		}
 		r.Exec.Limit(keys, en.Opts.Lifetime, stamp)
 	}
-	if !changed && reads.Flush == 0 && (en.Single && !r.Repeats() || !r.NeedsEntry()) {
+	if !changed && reads.Flush == nil &&
+		(en.Single && !r.Repeats() || !r.NeedsEntry()) {
 		return object.Stamp{}, nil
 	}
 	if err := (local.Reserve{Env: en}).Admit(r, !r.Exec.AddsData()); err != nil {
 		return object.Stamp{}, err
 	}
-	if changed || reads.Flush != 0 {
-		if err := makeRecord(r, en, reads.Flush, stamp); err != nil {
+	if changed || reads.Flush != nil {
+		if err := makeRecord(r, en, reads.Flushed(), stamp); err != nil {
 			return object.Stamp{}, err
 		}
 	}

@@ -21,12 +21,11 @@ type Env struct {
 	Opts       *Options
 	*Memory    // the partition's own, or that of a Workspace; nil after Return
 	Store      rows.Store
-	Single     bool         // this node is the only replica
-	Alone      bool         // the ring has no other member: nobody else holds rows or hints of the partition
-	Votes      bool         // the voter may have an acceptor
-	Led        bool         // this node has a ballot
-	HalfLoaded bool         // see Loading.Unfinished
-	Leftover   object.DBSet // DatabaseRow.Leftover of each database
+	Single     bool // this node is the only replica
+	Alone      bool // the ring has no other member: nobody else holds rows or hints of the partition
+	Votes      bool // the voter may have an acceptor
+	Led        bool // this node has a ballot
+	HalfLoaded bool // see Loading.Unfinished
 	Out        Output
 
 	Place   Placement
@@ -118,11 +117,7 @@ func (en *Env) Remember() error {
 
 // SetDatabaseRow takes over the stored row of a database.
 func (en *Env) SetDatabaseRow(db uint8, row object.DatabaseRow) {
-	en.Tombstones.set(db, row.Tombstone)
-	en.Leftover &^= object.DBSetOf(db)
-	if row.Leftover {
-		en.Leftover |= object.DBSetOf(db)
-	}
+	en.Tombstones.set(db, row)
 }
 
 // Conflict reports a write that a merge has lost, if there is one.

@@ -284,7 +284,9 @@ func (o *Output) DropBatch() bool {
 	if slices.ContainsFunc(r.Writes, object.IsBundle) {
 		o.Opts.Elements.Clear()
 	}
-	r.Writes, r.Counts, r.Clears, r.Hints, r.Batch, r.Sync = r.Writes[:0], r.Counts[:0], 0, r.Hints[:0], 0, false
+	r.Writes, r.Counts = r.Writes[:0], r.Counts[:0]
+	r.Clears, r.Hints = object.DBSet{}, r.Hints[:0]
+	r.Batch, r.Sync = 0, false
 	return true
 }
 
@@ -298,7 +300,9 @@ func (o *Output) Reset() {
 	Empty(&r.Done)
 	Empty(&r.Events)
 	Empty(&r.Stored)
-	r.Clears, r.Batch, r.Purge, r.Sync, r.More, r.Load = 0, 0, false, false, false, nil
+	r.Clears, r.Batch = object.DBSet{}, 0
+	r.Purge, r.Sync = false, false
+	r.More, r.Load = false, nil
 	o.releaseRows()
 	o.Step, o.Current, o.Undo = Step{}, Current{}, Undo{}
 }

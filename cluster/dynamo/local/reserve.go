@@ -169,7 +169,8 @@ func removesRows(r *Effects) bool {
 		bytes += c.After.Size.Total(len(c.Key)) - c.Before.Size.Total(len(c.Key))
 		deleted = deleted && !c.After.Stored
 	}
-	return r.Clears != 0 || deleted || rows < 0 && bytes <= 0
+	return !r.Clears.Empty() || deleted ||
+		rows < 0 && bytes <= 0
 }
 
 // FreesSpaceOf reports whether a node is full, and the rows of this step remove data. As a hint they would be refused along with their batch.

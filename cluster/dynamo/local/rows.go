@@ -160,7 +160,7 @@ func (en *Env) PutDatabase(db uint8, tombstone object.Stamp) {
 	if !en.Tombstones.Of(db).Before(tombstone) {
 		return
 	}
-	en.Out.Ready.Clears |= object.DBSetOf(db)
+	en.Out.Ready.Clears = en.Out.Ready.Clears.With(db)
 	row := object.DatabaseRow{Tombstone: tombstone, Leftover: true}
 	en.SetDatabaseRow(db, row)
 	key := en.AppendDatabaseKey(nil, db)
@@ -177,33 +177,64 @@ func (en *Env) PutPurged(db uint8, tombstone object.Stamp) {
 
 // DatabaseTombstones are the tombstones of a partition's databases. They take no memory until the first flush.
 type DatabaseTombstones struct {
-	stamps *[object.DBCount]object.Stamp
+	flushed *flushedDatabases
+}
+
+type flushedDatabases struct {
+	stamps   object.DBStamps
+	leftover object.DBSet // DatabaseRow.Leftover of each database
 }
 
 // Of returns the tombstone of a database; zero for none.
 func (d *DatabaseTombstones) Of(db uint8) object.Stamp {
-	if d.stamps == nil {
+	if d.flushed == nil {
 		return object.Stamp{}
 	}
-	return d.stamps[db]
+	return d.flushed.stamps.Of(db)
 }
 
-// All returns the tombstones by database.
-func (d *DatabaseTombstones) All() (stamps [object.DBCount]object.Stamp) {
-	if d.stamps != nil {
-		stamps = *d.stamps
+// All returns a copy of the tombstones.
+func (d *DatabaseTombstones) All() object.DBStamps {
+	if d.flushed == nil {
+		return nil
 	}
-	return stamps
+	return slices.Clone(d.flushed.stamps)
 }
 
-func (d *DatabaseTombstones) set(db uint8, tombstone object.Stamp) {
-	if d.Of(db) == tombstone {
-		return
+// Flushed returns the databases that have a tombstone.
+func (d *DatabaseTombstones) Flushed() (dbs object.DBSet) {
+	if d.flushed == nil {
+		return dbs
 	}
-	if d.stamps == nil {
-		d.stamps = new([object.DBCount]object.Stamp)
+	for db, tombstone := range d.flushed.stamps {
+		if !tombstone.IsZero() {
+			dbs = dbs.With(uint8(db))
+		}
 	}
-	d.stamps[db] = tombstone
+	return dbs
+}
+
+// Leftover returns the databases that may still have rows which their tombstones cover.
+func (d *DatabaseTombstones) Leftover() object.DBSet {
+	if d.flushed == nil {
+		return object.DBSet{}
+	}
+	return d.flushed.leftover
+}
+
+func (d *DatabaseTombstones) set(db uint8, row object.DatabaseRow) {
+	if d.flushed == nil {
+		if row == (object.DatabaseRow{}) {
+			return
+		}
+		d.flushed = new(flushedDatabases)
+	}
+	f := d.flushed
+	f.stamps.Set(db, row.Tombstone)
+	f.leftover = f.leftover.Minus(object.DBSetOf(db))
+	if row.Leftover {
+		f.leftover = f.leftover.With(db)
+	}
 }
 
 // MergePage merges a page of rows, which is in the order of their keys, key by key into this node's own.

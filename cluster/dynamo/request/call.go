@@ -124,7 +124,7 @@ func (r *Call) EnsureRoute(c route.Cluster, reads *object.ReadSet) {
 	// A standalone node does not work out Atomic. If it has joined a cluster since, only the register is right for every write.
 	dependent := r.Atomic || r.Write && r.Route.Path == route.Local
 	op := route.Operation{
-		Write: r.Write || reads.Frequency, Level: r.ReadLevel, Dependent: dependent, Flush: reads.Flush != 0,
+		Write: r.Write || reads.Frequency, Level: r.ReadLevel, Dependent: dependent, Flush: reads.Flush != nil,
 		InTransaction: r.From.Register || r.Repeat != nil || r.SpanStep() != nil || r.HomeOp() != nil,
 	}
 	if op.Write {

@@ -21,8 +21,8 @@ import (
 // A second comparison would be no proof of arrival. An owner leaves purged tombstones out of its pages, however often they are sent, and this
 // node cannot know which tombstones those are: it may have joined after the purge, and cache keys are purged by the owner's clock and settings.
 type clearing struct {
-	databases [object.DBCount]object.Stamp // the peer's tombstone of each database
-	asked     bool                         // for those
+	databases object.DBStamps // the peer's tombstone of each database
+	asked     bool            // for those
 }
 
 func (*clearing) wants(mine, _ bool) bool { return mine }
@@ -61,7 +61,8 @@ func (c *clearing) page(tr *Transfers, now timing.Time, t *transfer, next piece)
 	if !c.asked {
 		c.asked = true // before all else: what a clear of the peer's covers it would not take over
 		x.pieces = append([]piece{next}, x.pieces...)
-		for db := range uint8(object.DBCount) {
+		// Higher databases are rare. Without the peer's tombstone, this node only sends rows that the peer then ignores.
+		for db := range uint8(object.DefaultDBs) {
 			key := tr.AppendDatabaseKey(nil, db)
 			tr.askFetch(now, x, &ask{about: askClears}, key, append(bytes.Clone(key), 0))
 		}
@@ -112,7 +113,7 @@ func (c *clearing) took(tr *Transfers, now timing.Time, t *transfer, a *ask, m *
 		if len(m.Rows) > 0 {
 			var d object.DatabaseRow
 			err = d.DecodeRow(m.Rows[0].Bytes)
-			c.databases[m.Rows[0].Ref.DB] = d.Tombstone
+			c.databases.Set(m.Rows[0].Ref.DB, d.Tombstone)
 		}
 	case askKey:
 		var k object.KeyRow
@@ -195,7 +196,7 @@ func (c *clearing) lacks(tr *Transfers, at *piece, key []byte, k *object.RowKey,
 	}
 	// Every owner has had the tombstones up to the agreed mark, so they need not be sent.
 	theirs := object.KeyState{Forgotten: tr.Mark.Agreed}
-	theirs.Database = object.MaxOf(c.databases[k.Ref.DB], tr.Tombstones.Of(k.Ref.DB))
+	theirs.Database = object.MaxOf(c.databases.Of(k.Ref.DB), tr.Tombstones.Of(k.Ref.DB))
 	if len(k.Sub) > 0 {
 		theirs.Row.Tombstone = at.clear
 		return tr.lacksElement(&theirs, k.Sub, own, its)
@@ -307,7 +308,7 @@ func (tr *Transfers) deleteAll(now timing.Time, t *transfer) {
 		tr.deleteRow(w.Key, w.Row)
 		tr.countMoved(t, 1, len(w.Key)+len(w.Row), false)
 	}
-	tr.Tombstones, tr.Leftover = local.DatabaseTombstones{}, 0
+	tr.Tombstones = local.DatabaseTombstones{}
 	tr.Journal.Remove(tr.Journal.Entries.All())
 	if tr.Loaded.Epoch != 0 {
 		local.LoadPosition{}.Put(tr.Env)

@@ -22,7 +22,7 @@ var (
 // LoadHead is the state of a source on which its stored rows depend.
 type LoadHead struct {
 	Clock, Agreed, Purged object.HLC
-	Databases             [object.DBCount]object.Stamp // the tombstones
+	Databases             object.DBStamps // the tombstones
 	Unaudited             bool
 }
 
@@ -40,7 +40,7 @@ type LoadAttempt struct {
 	Partition ring.Partition
 	Rest      object.Span // begins at the stored position
 	Resumes   bool        // an earlier attempt may have left rows in Rest
-	Databases [object.DBCount]object.Stamp
+	Databases object.DBStamps
 	Journal   journal.Writer
 
 	version uint32

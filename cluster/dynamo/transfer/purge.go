@@ -22,8 +22,8 @@ func (tr *Transfers) PurgeIfDue() {
 	}
 	late := tr.WindowBefore(2 * tr.Opts.Limits.CacheGrace)
 	switch {
-	case tr.Alone && tr.Leftover != 0:
-		tr.beginPurge(&flushes{tr.Leftover, tr.Tombstones.All()})
+	case tr.Alone && !tr.Tombstones.Leftover().Empty():
+		tr.beginPurge(&flushes{tr.Tombstones.Leftover(), tr.Tombstones.All()})
 	case !tr.Alone && tr.Opts.HasCache() && tr.Purged() < late && !tr.Place.Changes(): // a new owner may have loaded what the tombstones cover
 		tr.beginPurge(nil)
 	}
@@ -107,7 +107,7 @@ func (tr *Transfers) NextDrops(keys [][]byte) (drops [][]byte) {
 // flushes are the flushed databases to which a purge is limited, with their tombstones at its beginning.
 type flushes struct {
 	dbs        object.DBSet
-	tombstones [object.DBCount]object.Stamp
+	tombstones object.DBStamps
 }
 
 // skip returns where a purge continues if it does not cover a row; else nil.
@@ -140,7 +140,7 @@ func (tr *Transfers) purgeSome(t *transfer) {
 		return
 	}
 	for db := range t.flushes.dbs.All() {
-		if tr.Tombstones.Of(db) == t.flushes.tombstones[db] { // else it was flushed again meanwhile
+		if tr.Tombstones.Of(db) == t.flushes.tombstones.Of(db) { // else it was flushed again meanwhile
 			tr.PutPurged(db, tr.Tombstones.Of(db))
 		}
 	}

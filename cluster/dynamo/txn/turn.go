@@ -123,7 +123,7 @@ func (tx *Transactions) pass(now timing.Time) {
 			tx.ops.Succeed(op, 0)
 		case op.Phase != inflight.Queued, tx.isPaused(op) && !tx.blocksPermission(op), tx.mayBeAnswered(op):
 		case tx.mustAwaitPermission(): // Step has dismissed it
-		case op.Reads.Flush != 0: // it has waited only for the ballot and the fence, and must not lose its turn to another owner now
+		case op.Reads.Flush != nil: // it has waited only for the ballot and the fence, and must not lose its turn to another owner now
 			tx.Agenda.First(local.Work{Kind: local.WorkPermission, Op: op.ID})
 		case !tx.tries.permits(op.Req):
 			tx.awaitSearch(now, op)

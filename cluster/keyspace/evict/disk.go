@@ -73,7 +73,7 @@ func (d *diskWatch) divide() {
 	d.others = 0
 	for slot := range object.Slot(object.SlotCount) {
 		var bytes int64
-		for db := range uint8(object.DBCount) {
+		for db := range uint8(d.o.Counts.Databases()) {
 			if d.o.hasKeys(db) {
 				bytes += d.o.Counts.In(slot, db).Bytes
 			}

@@ -24,7 +24,7 @@ type Node interface {
 	// IsPrimary reports whether the node is the primary of a slot now.
 	IsPrimary(slot object.Slot) bool
 	// Tombstones returns up to which stamp each database is flushed in a slot.
-	Tombstones(slot object.Slot) [object.DBCount]object.Stamp
+	Tombstones(slot object.Slot) object.DBStamps
 	// Remove deletes the victims that qualify as DEL does, until it has freed some bytes, and fills in their results. It calls Evictor.Evicted
 	// for each live key that it has deleted.
 	Remove(victims []Victim, bytes int64)
@@ -177,7 +177,7 @@ func (e *Evictor) Wake() {
 
 // Resized must be called after each write that changes the size of the data, with the new size.
 func (e *Evictor) Resized(bytes int64) {
-	if e.o.Exempt() != 0 {
+	if !e.o.Exempt().Empty() {
 		bytes = e.o.bytes()
 	}
 	if at := e.wakeAt.Load(); at == 0 || bytes <= at {

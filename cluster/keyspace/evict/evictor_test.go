@@ -6,7 +6,7 @@ import (
 	"github.com/rondokv/rondo/datatype/object"
 )
 
-func noDatabases() object.DBSet { return 0 }
+func noDatabases() object.DBSet { return object.DBSet{} }
 
 // Without a limit new keys do not wake the evictor.
 func TestNoLimitNoWake(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/rondokv/rondo/cluster/rows/inventory"
 	"github.com/rondokv/rondo/datatype/object"
 )
 
@@ -112,7 +111,7 @@ func (b *nameBook) flush(first object.Slot, dbs object.DBSet) {
 		}
 	}
 	p.compactLocked()
-	p.closed = p.closed && dbs != inventory.AllDBs
+	p.closed = p.closed && !object.FirstDBs(object.DefaultDBs).Minus(dbs).Empty()
 }
 
 // compactLocked frees the memory of removed names, if they are most of the text.

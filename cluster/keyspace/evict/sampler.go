@@ -117,7 +117,7 @@ func (s *sampler) fill() {
 	s.all.reset()
 	s.volatile.reset()
 	s.dbs, s.bytes, s.pool.evicted = s.dbs[:0], 0, 0
-	for db := range uint8(object.DBCount) {
+	for db := range uint8(s.o.Counts.Databases()) {
 		if s.o.hasKeys(db) {
 			s.dbs = append(s.dbs, db)
 		}

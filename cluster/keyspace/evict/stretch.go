@@ -77,7 +77,7 @@ func (s *sampler) readIndex(first object.Slot, in stretch, fn func(inventory.Ent
 func (s *sampler) readRows(first object.Slot, in stretch, fn func(inventory.Entry) bool) error {
 	clears := s.o.Node.Tombstones(first)
 	return keyspace.ScanKeyRows(s.o.Rows, in.from.Row, in.until.Row, func(rk object.RowKey, key, row []byte) (bool, error) {
-		k := object.KeyState{Database: clears[rk.Ref.DB]}
+		k := object.KeyState{Database: clears.Of(rk.Ref.DB)}
 		if err := k.Row.DecodeRow(row); err != nil || !k.Row.Stored(k.Database) || k.ExpiresEver() {
 			return true, err
 		}

@@ -101,7 +101,7 @@ func (e *Evictor) IdleTime(key []byte, now object.HLC) (int64, bool) {
 // fitUses makes, grows or drops the table of uses as the policy needs it. An LFU policy counts without a limit too, for OBJECT FREQ.
 func (e *Evictor) fitUses(l *parsedLimit) {
 	uses, keys := e.uses.Load(), int64(0)
-	for db := range uint8(object.DBCount) {
+	for db := range uint8(e.o.Counts.Databases()) {
 		keys += e.o.Counts.Keys(db)
 	}
 	switch p := l.policy; {

@@ -15,8 +15,8 @@ import (
 type slotCheck struct {
 	*Counter
 	partition  int
-	tombstones [object.DBCount]object.Stamp
-	stored     [object.DBCount]inventory.Totals
+	tombstones object.DBStamps
+	stored     []inventory.Totals // up to the last database that has had keys
 	load       inventory.Load
 	samples    []inventory.Entry // of the expiring rows, each equally likely
 	expiring   int
@@ -74,13 +74,14 @@ func (c *slotCheck) run(ctx context.Context, slot object.Slot, pace func(bytes i
 	if err := errors.Join(c.read(ctx, snapshot, slot, pace), snapshot.Close()); err != nil {
 		return false, fmt.Errorf("check the counts of slot %d: %w", slot, err)
 	}
-	var counted [object.DBCount]inventory.Totals
+	var counted, stored [object.DBCount]inventory.Totals
+	copy(stored[:], c.stored)
 	for _, u := range c.load.Totals {
 		counted[u.DB] = u.Totals
 	}
 	again := inventory.Range{First: slot, End: slot + 1, Index: slices.ContainsFunc(c.samples, c.lacks)}
-	if counted != c.stored {
-		again.DBs = inventory.AllDBs
+	if counted != stored {
+		again.DBs = object.AllDBs()
 	} else if !again.Index {
 		return false, nil
 	}
@@ -97,7 +98,10 @@ func (c *slotCheck) begin(slot object.Slot) object.Snapshot {
 		return nil
 	}
 	for db := range uint8(object.DBCount) {
-		c.tombstones[db], c.stored[db] = core.DatabaseTombstone(db), host{c.Counter}.Totals(inventory.Place{Slot: slot, DB: db})
+		c.tombstones.Set(db, core.DatabaseTombstone(db))
+	}
+	for db := range uint8(c.o.Counts.Databases()) {
+		c.stored = append(c.stored, host{c.Counter}.Totals(inventory.Place{Slot: slot, DB: db}))
 	}
 	return c.o.Store.SnapshotSlot(slot)
 }
@@ -132,7 +136,7 @@ func (c *slotCheck) add(key, row []byte) error {
 			c.samples[i] = inventory.Entry{At: at, Row: slices.Clone(key)}
 		}
 	}
-	return c.load.Count(key, row, c.tombstones[rk.Ref.DB])
+	return c.load.Count(key, row, c.tombstones.Of(rk.Ref.DB))
 }
 
 // lacks reports whether the index lacks an entry that the row still needs. Unreadable rows are left to the scrub.

@@ -73,7 +73,7 @@ func nextAllowance(allowed, rows, most int64, queues bool) int64 {
 // mostDeferred returns the greatest limit of deferred rows.
 func (k *Counter) mostDeferred() int64 {
 	var keys int64
-	for db := range uint8(object.DBCount) {
+	for db := range uint8(k.o.Counts.Databases()) {
 		keys += k.o.Counts.Keys(db)
 	}
 	return max(keys/limitShare, leastLimit)

@@ -111,7 +111,7 @@ func (l *Loader) dropRows() error {
 }
 
 func (l *Loader) recountFrom(first object.Slot) inventory.Range {
-	return inventory.Range{First: first, End: object.Slot(slotOf(l.attempt.Rest.Hi)), DBs: inventory.AllDBs, Index: true}
+	return inventory.Range{First: first, End: object.Slot(slotOf(l.attempt.Rest.Hi)), DBs: object.AllDBs(), Index: true}
 }
 
 // dropEntries deletes the journal entries of the rows behind the position. They would prove versions that the next source may lack.
@@ -211,8 +211,8 @@ func (l *Loader) Take(answer []byte) error {
 
 // flushes reports whether a source has a later tombstone of a database.
 func (l *Loader) flushes(h *transfer.LoadHead) bool {
-	for db, own := range l.attempt.Databases {
-		if own.Before(h.Databases[db]) {
+	for db, theirs := range h.Databases {
+		if l.attempt.Databases.Of(uint8(db)).Before(theirs) {
 			return true
 		}
 	}
@@ -229,7 +229,7 @@ func (l *Loader) addRows(p *page) (rows int, err error) {
 		if err := errors.Join(r.Err(), err, object.CheckRow(row)); err != nil {
 			return 0, err
 		}
-		tombstone := l.attempt.Databases[k.Ref.DB]
+		tombstone := l.attempt.Databases.Of(k.Ref.DB)
 		c.journal, err = l.attempt.Journal.AppendStored(c.journal, key, row, tombstone, p.head.Purged)
 		if err := errors.Join(err, c.counted.Add(key, row, tombstone), c.add(key, row)); err != nil {
 			return 0, err

@@ -84,7 +84,7 @@ func decodePage(b []byte) (*page, error) {
 	p.head = transfer.LoadHead{Clock: object.HLC(r.Uint64()), Agreed: object.HLC(r.Uint64()), Purged: object.HLC(r.Uint64()), Unaudited: r.Uint8() != 0}
 	for r.Len() > 0 && r.Err() == nil {
 		db := r.Uvarint(object.DBCount - 1)
-		p.head.Databases[db] = object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())}
+		p.head.Databases.Set(uint8(db), object.Stamp{HLC: object.HLC(r.Uint64()), Node: object.NodeID(r.Uint64()), Inc: object.Incarnation(r.Uint64())})
 	}
 	r.Require(len(p.next) >= slotKeyLen)
 	return p, r.End()

@@ -81,10 +81,10 @@ type Meta struct {
 
 	Epoch    uint64
 	RingHash uint64
-	Lineage  uint64       // from the cluster id: members with another one are Foreign to this node; 0: no ring to be in or to wait for
-	Waiting  bool         // for admission to the ring
-	OneSlot  object.DBSet // databases that keep all their keys in one slot each
-	Load     uint32       // thousandths of what the node can do; announced less often
+	Lineage  uint64            // from the cluster id: members with another one are Foreign to this node; 0: no ring to be in or to wait for
+	Waiting  bool              // for admission to the ring
+	OneSlot  object.OneSlotDBs // databases that keep all their keys in one slot each
+	Load     uint32            // thousandths of what the node can do; announced less often
 
 	Sickness sickness.State // Update leaves it unchanged: see AnnounceSickness
 	DiskFull bool           // likewise: see AnnounceDiskFull

@@ -277,7 +277,7 @@ func parseAnnouncement(b []byte) (announcement, error) {
 		a.Lineage = r.Uint64()
 	}
 	if r.Len() > 0 {
-		a.OneSlot = object.DBSet(r.Uint16())
+		a.OneSlot = object.OneSlotDBs(r.Uint16())
 	}
 	if r.Err() != nil {
 		return announcement{}, fmt.Errorf("%w: cut short or out of bounds", ErrMeta)

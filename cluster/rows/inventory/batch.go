@@ -96,7 +96,7 @@ func (p *Partition) Prepare(b *Batch, c *Change) {
 	if c.Load != nil {
 		b.load(c.Load)
 	}
-	if c.Clears != 0 {
+	if !c.Clears.Empty() {
 		b.clear(c)
 	}
 	if c.Recount != (Range{}) {
@@ -154,7 +154,7 @@ func (b *Batch) load(l *Load) {
 	for _, u := range l.Totals {
 		b.add(u.Place, u.Totals)
 	}
-	if b.state.dbs != 0 { // the scan may have met the rows, or may still meet them
+	if !b.state.dbs.Empty() { // the scan may have met the rows, or may still meet them
 		b.zero(b.state.widen(b.p.All()))
 	}
 }
@@ -182,12 +182,12 @@ func (b *Batch) clear(c *Change) {
 	var covered object.DBSet
 	for db := range c.Clears.All() {
 		if c.Covers || o.Host.Tombstone(Place{o.First, db}).HLC > o.Latest {
-			covered |= object.DBSetOf(db)
+			covered = covered.With(db)
 		}
 	}
 	b.zero(Range{First: o.First, End: o.End, DBs: covered})
-	b.state.dbs &^= covered
-	if left := c.Clears &^ covered; left != 0 {
+	b.state.dbs = b.state.dbs.Minus(covered)
+	if left := c.Clears.Minus(covered); !left.Empty() {
 		b.recount(Range{First: o.First, End: o.End, DBs: left}, c.Writes, func(at Place) bool { return o.Host.Totals(at) != Totals{} })
 	}
 }

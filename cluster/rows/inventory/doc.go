@@ -9,7 +9,8 @@
 //
 // The rows, where first is the partition's first slot and all numbers are big-endian:
 //
-//	'f' first                       state: flags u8 | databases u16 | end slot u16 | deferred rows varint ? | counters uvarint ? | next key | crc32c u32
+//	'f' first                       state: flags u8 | databases 0 to 15 u16 | end slot u16 | deferred rows varint ? | counters uvarint ? |
+//	                                databases 0 to 63 u64 ? | databases 64 to 127 u64 ? | next key | crc32c u32
 //	'f' slot db                     totals: keys, expires, bytes as varints | digest u64 | crc32c u32
 //	'e' first 00 ms u64 row key     the row expires
 //	'e' first 01 row key            the key may have leftover rows

@@ -101,7 +101,7 @@ func (p *Partition) span() object.Span {
 }
 
 // All returns the range that rebuilds the whole inventory.
-func (p *Partition) All() Range { return Range{p.o.First, p.o.End, AllDBs, true} }
+func (p *Partition) All() Range { return Range{p.o.First, p.o.End, object.AllDBs(), true} }
 
 func (p *Partition) use(slot object.Slot) {
 	word, bit := p.usedBit(slot)
@@ -129,7 +129,7 @@ func (p *Partition) usedPlaces(r Range) iter.Seq[Place] {
 }
 
 // Counting reports whether the totals lack keys.
-func (p *Partition) Counting() bool { return p.state.dbs != 0 }
+func (p *Partition) Counting() bool { return !p.state.dbs.Empty() }
 
 // Scanning reports whether Scan has work.
 func (p *Partition) Scanning() bool { return p.state.next != "" }
@@ -170,9 +170,6 @@ type Range struct {
 	Index      bool         // the rows of all databases get their entries
 }
 
-// AllDBs has every database.
-const AllDBs = object.DBSet(1<<object.DBCount - 1)
-
 func (r Range) places(yield func(Place) bool) {
 	for slot := r.First; slot < r.End; slot++ {
 		for db := range r.DBs.All() {
@@ -193,6 +190,7 @@ const (
 	indexing                       // the scan adds entries
 	defers                         // the row of the state has the number of deferred rows. It is set only there
 	filters                        // likewise, for the filter of counters
+	manyDBs                        // likewise, for the databases from 16 on
 )
 
 // state is the row that says that a partition has an inventory, and what is missing from it.
@@ -214,7 +212,8 @@ func (s *state) lacks(at Place, key []byte) bool {
 // widen adds a range to the scan, and returns the whole range. The scan begins its current slot again.
 func (s *state) widen(r Range) Range {
 	if s.next != "" {
-		r.First, r.End, r.DBs = min(r.First, placeOf([]byte(s.next)).Slot), max(r.End, s.end), r.DBs|s.dbs
+		r.First, r.End = min(r.First, placeOf([]byte(s.next)).Slot), max(r.End, s.end)
+		r.DBs = r.DBs.Union(s.dbs)
 	}
 	s.next, s.end, s.dbs = string(object.AppendDatabaseKey(nil, r.First, 0)), r.End, r.DBs
 	if r.Index {
@@ -224,13 +223,18 @@ func (s *state) widen(r Range) Range {
 }
 
 func (s *state) row() []byte {
-	b := binary.BigEndian.AppendUint16([]byte{byte(s.flags | filters)}, uint16(s.dbs))
+	low, high := s.dbs.Words()
+	b := binary.BigEndian.AppendUint16([]byte{byte(s.flags | filters)}, uint16(low))
 	b = binary.BigEndian.AppendUint16(b, uint16(s.end))
 	if s.deferred > 0 {
 		b[0] |= byte(defers)
 		b = binary.AppendVarint(b, s.deferred)
 	}
 	b = binary.AppendUvarint(b, uint64(s.counters))
+	if low>>16|high != 0 {
+		b[0] |= byte(manyDBs)
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, low), high)
+	}
 	return seal(append(b, s.next...), 0)
 }
 
@@ -240,7 +244,8 @@ func parseState(row []byte) (state, error) {
 	if len(b) < fixed {
 		return state{}, errRow
 	}
-	s := state{flags: flags(b[0]) &^ (defers | filters), dbs: object.DBSet(binary.BigEndian.Uint16(b[1:])), end: object.Slot(binary.BigEndian.Uint16(b[3:]))}
+	s := state{flags: flags(b[0]) &^ (defers | filters | manyDBs), end: object.Slot(binary.BigEndian.Uint16(b[3:]))}
+	s.dbs = object.DBSetOfWords(uint64(binary.BigEndian.Uint16(b[1:])), 0)
 	width := 0
 	if flags(b[0])&defers != 0 {
 		if s.deferred, width = binary.Varint(b[fixed:]); s.deferred <= 0 {
@@ -255,6 +260,12 @@ func parseState(row []byte) (state, error) {
 			return state{}, errRow
 		}
 		s.counters, rest = Prefixes(counters), rest[n:]
+	}
+	if flags(b[0])&manyDBs != 0 {
+		if len(rest) < 16 {
+			return state{}, errRow
+		}
+		s.dbs, rest = object.DBSetOfWords(binary.BigEndian.Uint64(rest), binary.BigEndian.Uint64(rest[8:])), rest[16:]
 	}
 	s.next = string(rest)
 	return s, nil

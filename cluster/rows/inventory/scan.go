@@ -71,7 +71,7 @@ func (p *Partition) Scan(b *Batch) error {
 	s, l := &b.state, Load{First: p.o.First}
 	w := walk{from: p.o.Host, dbs: s.dbs, budget: p.o.StepRows}
 	if s.flags&indexing != 0 {
-		w.dbs, w.fields = AllDBs, true
+		w.dbs, w.fields = object.AllDBs(), true
 	}
 	w.visit = func(key, row []byte) error {
 		if w.fields {
@@ -115,7 +115,7 @@ func (b *Batch) recount(r Range, writes []object.Write, occupied func(Place) boo
 	for at := range b.p.usedPlaces(r) {
 		keys += b.p.o.Host.Totals(at).Keys
 	}
-	if !r.Index && keys <= int64(stepsAtOnce*b.p.o.StepRows) && b.state.dbs&r.DBs == 0 {
+	if !r.Index && keys <= int64(stepsAtOnce*b.p.o.StepRows) && b.state.dbs.Intersect(r.DBs).Empty() {
 		if sums, ok := b.p.countAtOnce(r, writes, occupied); ok {
 			for at := range r.places {
 				b.set(at, sums[at])

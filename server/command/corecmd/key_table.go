@@ -20,8 +20,8 @@ func keyCommands(l settings) []command.Command {
 		{Name: "sort", Parse: l.sorting("sort"), Hits: command.HitSeen, Notify: command.NotifyAs("sortstore")},
 		{Name: "sort_ro", Parse: l.sorting("sort_ro"), Hits: command.HitSeen},
 		{Name: "renamenx", Parse: renaming(false), Notify: notifyTransfer("rename")},
-		{Name: "copy", Parse: parseCopy, Hits: command.HitSeen, Notify: notifyTransfer("copy")},
-		{Name: "move", Parse: parseMove, Notify: notifyTransfer("move")},
+		{Name: "copy", Parse: l.parseCopy, Hits: command.HitSeen, Notify: notifyTransfer("copy")},
+		{Name: "move", Parse: l.parseMove, Notify: notifyTransfer("move")},
 		{Name: "swapdb", Parse: l.parseSwapDB},
 
 		{Name: "expire", Parse: expiring("expire", command.AfterSeconds), Notify: notifyExpiry},

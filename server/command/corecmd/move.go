@@ -2,7 +2,6 @@ package corecmd
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
 	"github.com/rondokv/rondo/datatype/object"
@@ -162,9 +161,9 @@ func copyElements(m *object.Mutation, to int, from *object.KeyState) {
 }
 
 // parseCopy parses COPY: https://redis.io/commands/copy
-func parseCopy(args [][]byte, db uint8) (command.Op, resp.Value) {
+func (l settings) parseCopy(args [][]byte, db uint8) (command.Op, resp.Value) {
 	o := &transfer{whole: wholeSource(), copies: true}
-	into := int64(db)
+	into := db
 	for i := 3; i < len(args); i++ {
 		switch {
 		case command.IsWord(args[i], "replace"):
@@ -172,43 +171,30 @@ func parseCopy(args [][]byte, db uint8) (command.Op, resp.Value) {
 		case command.IsWord(args[i], "db") && i+1 < len(args):
 			i++
 			var err resp.Error
-			if into, err = parseDatabase(args[i]); err != "" {
+			if into, err = command.ParseDB(args[i], l.Databases); err != "" {
 				return nil, err.Value()
 			}
 		default:
 			return nil, resp.ErrSyntax.Value()
 		}
 	}
-	if into == int64(db) && bytes.Equal(args[1], args[2]) {
+	if into == db && bytes.Equal(args[1], args[2]) {
 		return nil, resp.ErrSameObject.Value()
 	}
-	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: uint8(into), Name: args[2]})
+	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: into, Name: args[2]})
 	return o, resp.Value{}
 }
 
-func parseDatabase(arg []byte) (int64, resp.Error) {
-	n, ok := resp.ParseInt(arg)
-	switch {
-	case !ok:
-		return 0, resp.ErrNotInteger
-	case n < math.MinInt32 || n > math.MaxInt32:
-		return 0, resp.NotInRange(math.MinInt32, math.MaxInt32)
-	case n < 0 || n >= object.DBCount:
-		return 0, resp.ErrDBIndex
-	}
-	return n, ""
-}
-
 // parseMove parses MOVE, which takes a key to another database: https://redis.io/commands/move
-func parseMove(args [][]byte, db uint8) (command.Op, resp.Value) {
-	into, err := parseDatabase(args[2])
+func (l settings) parseMove(args [][]byte, db uint8) (command.Op, resp.Value) {
+	into, err := command.ParseDB(args[2], l.Databases)
 	switch {
 	case err != "":
 		return nil, err.Value()
-	case into == int64(db):
+	case into == db:
 		return nil, resp.ErrSameObject.Value()
 	}
 	o := &transfer{whole: wholeSource()}
-	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: uint8(into), Name: args[1]})
+	o.twoKeys = fromTo(object.KeyRef{DB: db, Name: args[1]}, object.KeyRef{DB: into, Name: args[1]})
 	return o, resp.Value{}
 }

@@ -284,7 +284,7 @@ func parseSortPattern(arg []byte) sortPattern {
 
 // leaves reports whether the pattern may name a key outside the slot of key.
 func (p *sortPattern) leaves(l command.Layout, key object.KeyRef) bool {
-	if !p.starred || object.DBSet(l).Has(key.DB) {
+	if !p.starred || object.OneSlotDBs(l).Has(key.DB) {
 		return false
 	}
 	_, tag, _ := bytes.Cut(p.prefix, []byte("{"))

@@ -41,11 +41,11 @@ func (l settings) parseSwapDB(args [][]byte, db uint8) (command.Op, resp.Value) 
 		}
 	}
 	switch {
-	case min(dbs[0], dbs[1]) < 0 || max(dbs[0], dbs[1]) >= object.DBCount:
+	case min(dbs[0], dbs[1]) < 0 || max(dbs[0], dbs[1]) >= int64(max(l.Databases, object.DefaultDBs)):
 		return nil, resp.ErrDBIndex.Value()
 	case dbs[0] == dbs[1]:
 		return nil, resp.OK()
-	case l.FeedDatabase() != 0:
+	case !l.FeedDatabase().Empty():
 		return nil, errSwapFeed.Value()
 	}
 	p := command.NewProgram(nil, func(s *command.Steps) resp.Value { return swapDatabases(s, uint8(dbs[0]), uint8(dbs[1])) })

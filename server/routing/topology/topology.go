@@ -28,7 +28,7 @@ type Topology struct {
 	// Replicas is the length of the longest preference list.
 	Replicas int
 	// Disputed are databases for which another living node has another command.Layout. Their keys cannot be used.
-	Disputed    object.DBSet
+	Disputed    object.OneSlotDBs
 	SelfIndex   int32 // of this node in Members
 	ServedSlots int   // number of slots with a living replica
 
@@ -84,7 +84,7 @@ type View struct {
 	Members []Member // Slots is ignored
 	// Lists are the preference lists by partition. Their number is a power of two. The topology keeps them.
 	Lists    [][]object.NodeID
-	Disputed object.DBSet
+	Disputed object.OneSlotDBs
 	// Owns reports whether this node holds a partition without being on its list, as while the partition moves. Such a node
 	// serves the partition too. Otherwise nodes that learn of the new list at different times would redirect a client back and
 	// forth. nil: it holds no such partition.

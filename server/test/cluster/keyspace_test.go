@@ -245,7 +245,7 @@ func TestDisputedDatabase(t *testing.T) {
 		c.Want("OK", "SELECT", "1")
 		c.Want("OK", "SET", "k", "1")
 		disputed := *w.Topologies[0].Current.Load()
-		disputed.Version, disputed.Disputed = 2, object.DBSetOf(1)
+		disputed.Version, disputed.Disputed = 2, object.OneSlotDBsOf(1)
 		w.Topologies[0].Current.Store(&disputed)
 		refused := "-" + string(resp.Disputed(1))
 		for _, words := range []string{"GET k", "SET k 2", "DEL k j", "BLPOP k 0", "WATCH k", "EVAL_RO return(redis.call('get','k')) 0"} {
