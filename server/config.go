@@ -103,6 +103,9 @@ func configSet(s *session, _ *resp.Command, args [][]byte) resp.Value {
 	}
 	err := s.srv.opt.Config.Set(inTable)
 	s.exec.Levels.SetPolicy(s.srv.policy.Load())
+	if err == nil && seen["protected-mode"] {
+		s.srv.protectionSet.Store(true)
+	}
 	var bad *ConfigError
 	switch {
 	case !errors.As(err, &bad):

@@ -63,17 +63,20 @@ type Server struct {
 	executors    *executor.Shared
 	gate         *admission.Gate
 	remoteGate   *admission.Gate // see executor.Options
-	exports      atomic.Int32    // that are under way
-	pause        pauseGate
-	slowlog      stats.Slowlog
-	latency      stats.LatencyMonitor
-	hotKeys      stats.HotKeys
-	monitors     monitor.Hub
-	pushes       *push.Dispatcher
-	hub          *push.Hub
-	events       *push.Notifier
-	tracker      *tracking.Tracker
-	info         *info.Reporter
+
+	protectionSet atomic.Bool // CONFIG SET has chosen protected-mode, which then covers Options.OpenPorts too
+
+	exports  atomic.Int32 // that are under way
+	pause    pauseGate
+	slowlog  stats.Slowlog
+	latency  stats.LatencyMonitor
+	hotKeys  stats.HotKeys
+	monitors monitor.Hub
+	pushes   *push.Dispatcher
+	hub      *push.Hub
+	events   *push.Notifier
+	tracker  *tracking.Tracker
+	info     *info.Reporter
 
 	closed       chan struct{} // closed when Shutdown begins
 	drained      chan struct{} // closed when all connections were answered

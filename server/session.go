@@ -135,7 +135,8 @@ func (s *Server) protects(remote net.Addr) bool {
 // isOpenPort reports whether a listener is exempt from protected mode: see Options.OpenPorts.
 func (s *Server) isOpenPort(ln net.Listener) bool {
 	at, isTCP := ln.Addr().(*net.TCPAddr)
-	return isTCP && slices.Contains(s.opt.OpenPorts, at.Port) && s.topology().Standalone()
+	exempt := isTCP && slices.Contains(s.opt.OpenPorts, at.Port)
+	return exempt && !s.protectionSet.Load() && s.topology().Standalone()
 }
 
 // newSession makes the session of an accepted connection.

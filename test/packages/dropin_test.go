@@ -163,6 +163,8 @@ func TestImageOpensOnlyRedisPort(t *testing.T) {
 	if reply := run(t, "curl", "-sS", "--noproxy", "*", "-H", "Rondo-Console: -", "http://"+c.ip+":18379/console/api/activity"); !strings.Contains(reply, "protected mode") {
 		t.Errorf("the console answers %q", reply)
 	}
+	c.answers(t, "OK", "CONFIG", "SET", "protected-mode", "yes")
+	c.answers(t, "DENIED", "PING")
 	elsewhere := e.volume("/data")
 	elsewhere.target = "/srv"
 	for _, protected := range []container{
