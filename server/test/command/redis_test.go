@@ -144,6 +144,8 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 					*subcommands = slices.DeleteFunc(*subcommands, func(c resp.Value) bool { // Rondo's own
 						return c.Elems[0].Str == "config|source" || c.Elems[0].Str == "config|unset"
 					})
+					blankLaterTips(want)
+					blankLaterTips(got)
 				}
 				if anyOrder {
 					sortElems(want)
@@ -155,6 +157,15 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// blankLaterTips removes from COMMAND INFO CONFIG the tips that Redis 7.0 lacks. Package resp compares them with those of Redis 7.4.
+func blankLaterTips(info resp.Value) {
+	for _, c := range info.Elems[0].Elems[9].Elems {
+		if name := c.Elems[0].Str; name == "config|rewrite" || name == "config|resetstat" {
+			c.Elems[7].Elems = nil
+		}
 	}
 }
 
