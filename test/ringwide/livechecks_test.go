@@ -74,7 +74,9 @@ func standaloneChecks() checks {
 			x.causes("1mb", func() bool { return x.closes(harness.AppendCommand(nil, "GET", "k")) })
 		},
 		"maxmemory-clients": func(x *trial) {
-			x.causes("1mb", func() bool { return strings.Contains(x.dial().Do("SET", "k", strings.Repeat("v", 3<<20)), "maxmemory-clients") })
+			x.causes("1mb", func() bool {
+				return strings.Contains(x.dial().Do("SET", "k", strings.Repeat("v", 3<<20)), "maxmemory-clients")
+			})
 		},
 		"timeout":           closesAfter("1", ""),
 		"command-timeout":   closesAfter("100ms", "*2\r\n"),
