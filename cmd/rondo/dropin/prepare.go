@@ -13,6 +13,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/rondokv/rondo/conf"
+	"github.com/rondokv/rondo/internal/disk"
 	"github.com/rondokv/rondo/migrate"
 	"github.com/rondokv/rondo/migrate/endpoint"
 	"github.com/rondokv/rondo/migrate/replay"
@@ -61,7 +62,7 @@ func takeOver(dir string) error {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return err
 		}
-		if err := errors.Join(handOver(dir), syncDir(filepath.Dir(dir))); err != nil {
+		if err := errors.Join(handOver(dir), disk.SyncDir(filepath.Dir(dir))); err != nil {
 			return err
 		}
 	}
@@ -140,7 +141,7 @@ func (p *Plan) importOnce(ctx context.Context, source string) (err error) {
 	if err := os.Remove(dir); err != nil && !errors.Is(err, fs.ErrNotExist) { // it is empty
 		return fmt.Errorf("%w. Choose a data directory below the root of the volume", err)
 	}
-	if err := errors.Join(os.Rename(staging, dir), syncDir(parent)); err != nil {
+	if err := errors.Join(os.Rename(staging, dir), disk.SyncDir(parent)); err != nil {
 		return err
 	}
 	p.say(fmt.Sprintf("The import is complete. Keys: %d, function libraries: %d, commands: %d.", done.Loaded.Keys, done.Loaded.Libraries, done.Commands))
@@ -184,12 +185,4 @@ func (p *Plan) load(ctx context.Context, source, dir string) (done replay.Summar
 func exists(path string) bool {
 	_, err := os.Lstat(path)
 	return err == nil
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
